@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"io"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -60,6 +62,50 @@ func TestKeepAliveOutlivesOnlyItsToken(t *testing.T) {
 				refused[any](s, nil, <-ended, c.want)
 				refused[any](s, nil, s.svc.LeaseKeepAlive(&fakeKeepAlive{ctx: as(c.user), ids: []int64{1}, last: io.EOF}), invalid)
 			})
+		})
+	}
+}
+
+// laggingBackend serves no linearizable read. It has the given number of committed entries left to apply.
+type laggingBackend struct {
+	*fakeBackend
+	unapplied uint64
+}
+
+func (b laggingBackend) View(ctx context.Context, linearizable bool) (*state.View, error) {
+	if linearizable {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return b.fakeBackend.View(ctx, false)
+}
+
+func (b laggingBackend) Status() Status {
+	status := b.fakeBackend.Status()
+	status.Raft.Commit = raft.Index(status.Applied + b.unapplied)
+	return status
+}
+
+// The applied state permits a renewal at a member with a backlog, but not at a member that is merely cut off.
+func TestKeepAliveIsAuthorizedDuringBacklog(t *testing.T) {
+	for _, c := range []struct {
+		key       string // of the lease
+		unapplied uint64
+		renewed   bool
+	}{{"b", 1, true}, {"b", 0, false}, {"forbidden", 1, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTester(t)
+			lease, err := s.svc.LeaseGrant(bg, &pb.LeaseGrantRequest{ID: 1, TTL: 60})
+			ok(s, lease, err)
+			put, err := s.svc.Put(bg, &pb.PutRequest{Key: []byte(c.key), Lease: 1})
+			ok(s, put, err)
+			s.authOn()
+			ctx, cancel := context.WithTimeout(as("bob"), time.Second)
+			defer cancel()
+			service := NewService(laggingBackend{s.svc.backend.(*fakeBackend), c.unapplied})
+			if ttl, err := service.keepAlive(ctx, new(renewingUser), 1); (err == nil && ttl == 60) != c.renewed {
+				t.Errorf("%+v: TTL %d, error %v", c, ttl, err)
+			}
 		})
 	}
 }

@@ -333,6 +333,7 @@ type (
 		// lists this member's requests that have completed since. A pointer keeps the event comparable.
 		cost      time.Duration
 		completed *[]*Request
+		auth      *auth.View // as of Index
 	}
 	// DiskSpaceEvent reports how much disk space this member can use: the free space of the WAL's file system, plus the
 	// size of the member's WAL and snapshots. Bytes is 0 if that is unknown. A driver may send the event every few

@@ -174,7 +174,7 @@ func (a *Apply) workSlice(out *Output) {
 func (a *Apply) report(out *Output) {
 	ev := AppliedEvent{Index: raft.Index(a.state.AppliedIndex()), Bytes: a.unreported, PendingFrom: a.pendingFrom(),
 		Answered: a.reported.Answered, Watched: len(a.sinks) > 0 || a.now < a.readUntil, ManyChanges: a.manyChanges(),
-		changes: a.changes(), work: a.state.Work() - a.workAt, stateBytes: a.state.Bytes()}
+		changes: a.changes(), work: a.state.Work() - a.workAt, stateBytes: a.state.Bytes(), auth: a.state.Auth()}
 	if ev.Bytes == 0 && len(a.completed) == 0 && ev == a.reported && a.answered-ev.Answered <= uint64(a.cfg.PendingMax/4) {
 		return
 	}

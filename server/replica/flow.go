@@ -55,7 +55,7 @@ func (f *Flow) costOf(r *Request) time.Duration {
 	if t.fixed || f.estimated == 0 {
 		return t.estimate
 	}
-	return max(time.Duration(float64(t.estimate)*float64(f.actual)/float64(f.estimated)), t.estimate/overestimateMax)
+	return max(scale(t.estimate, f.actual, f.estimated), t.estimate/overestimateMax)
 }
 
 // learn compares an applied write's cost with its estimate.

@@ -47,7 +47,7 @@ func (c *Core) idleTicks() int {
 	if c.role == raft.Leader && c.handOver.shortOfRoom != c.node.ShortOfRoom() {
 		return 0
 	}
-	idle := min(c.node.IdleTicks(), c.readIdleTicks())
+	idle := min(c.node.IdleTicks(), c.readIdleTicks(), ticksBefore(c.lagsFrom(), c.now))
 	if c.log.writing || c.handOver.late != 0 {
 		// A slow disk needs every tick, for Core.WriteTicks and for checkDisk, which acts after half an election timeout.
 		since := c.log.since
@@ -55,9 +55,6 @@ func (c *Core) idleTicks() int {
 			since = min(since, c.handOver.lateSince)
 		}
 		idle = min(idle, ticksBefore(since+uint64(c.cfg.ElectionTicks/2), c.now))
-	}
-	if !c.lag.idle() {
-		idle = min(idle, ticksBefore(c.lag.handed[0].tick+c.cfg.lagTicks(), c.now))
 	}
 	if _, changes := c.node.MarksMoved(); changes != c.marks.changes {
 		idle = min(idle, ticksBefore(c.marks.due, c.now))

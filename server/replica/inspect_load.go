@@ -21,11 +21,6 @@ func RenewalsOf(ev Event) (leases []int64) {
 	return leases
 }
 
-// PendingReads returns the number of reads and lease requests that the core doesn't know to be complete.
-func (c *Core) PendingReads() int {
-	return len(c.reads.waiting) + c.reads.inFlight + len(c.leaseRequests.bySeq) + int(c.reads.passedOn-c.reads.answered)
-}
-
 // CompactionBudget returns the number of keys that a compaction may visit in the next Flush.
 func (a *Apply) CompactionBudget() int {
 	scratch := Apply{cfg: a.cfg, state: a.state, slicedAt: a.slicedAt, owed: a.owed} // compactionBudget resets the last two

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -16,13 +17,13 @@ import (
 // an election timeout. If that isn't enough, the peer ignores the follower until the follower has caught up. The leader
 // has no such limit, because its apply actor serves all renewals.
 type lag struct {
-	handed []handedEntries // in the apply actor's queue, oldest first
-	peers  []raft.NodeID   // empty on a learner
-	behind []laggingPeer
+	unapplied []committedEntries // oldest first
+	peers     []raft.NodeID      // empty on a learner
+	behind    []laggingPeer
 }
 
-// handedEntries are the entries that the core has sent to the apply actor within one tick.
-type handedEntries struct {
+// committedEntries are the entries of whose commit this member has learned within one tick.
+type committedEntries struct {
 	last raft.Index
 	tick uint64
 }
@@ -36,32 +37,35 @@ type laggingPeer struct {
 }
 
 const (
-	// lagMicros is the wait for the apply actor from which a member lags.
-	lagMicros = 40_000
 	// noticeTicks is the life of a notice. The next notice arrives a tick later, but the members' ticks aren't aligned.
 	noticeTicks = 2
 	idleDebt    = 8
+	// unappliedMax bounds lag.unapplied. Later entries share its last element.
+	unappliedMax = 256
 )
 
-func (c *Config) lagTicks() uint64 { return uint64(max(lagMicros/c.TickMicros, 2)) }
-
-// idle reports whether the apply actor has applied all entries that it was sent.
-func (l *lag) idle() bool { return len(l.handed) == 0 }
-
-func (l *lag) hand(last raft.Index, now uint64) {
-	if n := len(l.handed); n > 0 && l.handed[n-1].tick == now {
-		l.handed[n-1].last = last
-		return
+func (l *lag) committed(commit, applied raft.Index, now uint64) {
+	switch n := len(l.unapplied); {
+	case commit <= applied || n > 0 && commit <= l.unapplied[n-1].last:
+	case n == unappliedMax || n > 0 && l.unapplied[n-1].tick == now:
+		l.unapplied[n-1].last = commit
+	default:
+		l.unapplied = append(l.unapplied, committedEntries{commit, now})
 	}
-	l.handed = append(l.handed, handedEntries{last, now})
 }
 
 func (l *lag) applied(index raft.Index) {
-	n := 0
-	for n < len(l.handed) && l.handed[n].last <= index {
-		n++
+	l.unapplied = slices.DeleteFunc(l.unapplied, func(e committedEntries) bool { return e.last <= index })
+}
+
+// lagsFrom returns the tick from which this member lags. A single long command is no lag: later entries must wait behind
+// that command. A wait for the disk isn't either, because no pause would shorten that wait.
+func (c *Core) lagsFrom() uint64 {
+	if u := c.lag.unapplied; len(u) > 1 && c.applying() {
+		limit := 2*c.turns.window.base.get() + 2*queueTarget // more than the queue that full windows cause
+		return u[0].tick + uint64(max(limit.Microseconds()/c.cfg.TickMicros, 2))
 	}
-	l.handed = slices.Delete(l.handed, 0, n)
+	return math.MaxUint64
 }
 
 func (l *lag) setPeers(config *raft.Configuration, self raft.NodeID) {
@@ -98,8 +102,7 @@ func (l *lag) pauses(now uint64) bool {
 // tickLag sends this member's notice, and charges the peers that keep this member idle.
 func (c *Core) tickLag(out *Output) {
 	l := &c.lag
-	// A single long command is no lag: other entries must wait behind it.
-	if !l.idle() && c.now-l.handed[0].tick >= c.cfg.lagTicks() && c.node.Commit() > l.handed[0].last {
+	if c.now >= c.lagsFrom() {
 		for _, peer := range l.peers {
 			c.sendFrame(peer, appendForward(c.origin.Incarnation, c.origin.Boot, nil), out)
 		}
@@ -111,7 +114,7 @@ func (c *Core) tickLag(out *Output) {
 		case p.id == c.leader:
 			p.ignored = false
 		case p.ignored:
-		case l.idle() && len(c.turns.ready) > 0:
+		case !c.applying() && len(c.turns.ready) > 0:
 			p.debt += idleDebt
 			p.ignored = p.debt > idleDebt*c.cfg.ElectionTicks/4
 		default:

@@ -44,7 +44,7 @@ const (
 	bytesPerKeyOwed = 1024
 	// keysOwedMax keeps a step short. It is several times the debt of the smallest window of writes (windowMin). The
 	// excess is forgiven: a command that deletes a million keys must not pass its debt to other clients.
-	keysOwedMax = 1 << 16
+	keysOwedMax = 1 << 15
 )
 
 // owe makes applied entries pay for compaction, if compactions are requested faster than they finish. That can happen

@@ -41,6 +41,11 @@ const (
 	readRoundsMax = 64
 )
 
+// PendingReads returns the number of reads and lease requests that the core doesn't know to be complete.
+func (c *Core) PendingReads() int {
+	return len(c.reads.waiting) + c.reads.inFlight + len(c.leaseRequests.bySeq) + int(c.reads.passedOn-c.reads.answered)
+}
+
 // readRetryTicks returns how long the newest ReadIndex round may go without a response (half a second by default).
 // Another round then starts, even if no request waits, in case a message was lost.
 func (c *Core) readRetryTicks() uint64 { return uint64(max(c.cfg.ElectionTicks/2, 1)) }

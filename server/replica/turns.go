@@ -34,6 +34,7 @@ type turns struct {
 
 	main, modest outstanding
 	window       window
+	pacing       bool   // the timer for a pacedEvent runs
 	movedAt      uint64 // tick of the last admission or completion
 
 	estimator   state.Estimator
@@ -58,7 +59,9 @@ func (c *Core) awaitTurn(r *Request) {
 	case r.turn.fixed && len(f.waiting) == 0 && (lane == &t.modest || lane != nil && len(t.ready) == 0):
 		c.admit(r, lane, r.turn.estimate)
 	case t.count == 0 && t.main.cost() == 0 && !c.lag.pauses(c.now):
-		c.admit(r, &t.main, t.window.size/2) // one command is always admitted, so an estimate would only delay this one
+		// One command is always admitted, so an estimate would only delay this command.
+		c.admit(r, &t.main, t.window.size/2)
+		t.window.beginBurst()
 	default:
 		f.waiting, f.bytes = append(f.waiting, r), f.bytes+requestBytes(r)
 		t.count, t.bytes = t.count+1, t.bytes+requestBytes(r)
@@ -77,7 +80,7 @@ func (c *Core) laneFor(f *Flow, cost time.Duration) *outstanding {
 	switch t := &c.turns; {
 	case f.inFlight.cost()+cost <= modestCost && t.modest.cost() < t.window.size:
 		return &t.modest
-	case t.main.cost() < t.window.size && !c.lag.pauses(c.now):
+	case t.main.cost() < t.window.size && !c.lag.pauses(c.now) && t.window.pause(t.main.cost()) == 0:
 		return &t.main
 	}
 	return nil
@@ -87,6 +90,9 @@ func (c *Core) admit(r *Request, lane *outstanding, cost time.Duration) {
 	t := &c.turns
 	t.window.admitted(r, t.main.cost()+t.modest.cost())
 	r.turn.lane, r.turn.laneMark, r.turn.flowMark = lane, lane.add(cost), t.flowOf(r).inFlight.add(cost)
+	if lane == &t.main {
+		t.window.burst += cost
+	}
 	t.movedAt = c.now
 	c.writes.own = append(c.writes.own, r)
 }
@@ -115,6 +121,7 @@ func (c *Core) takeTurns(out *Output) {
 		lane := c.laneFor(f, cost)
 		if lane == nil {
 			t.window.full = true
+			t.endPauseLater(out)
 			break
 		}
 		r := f.takeFirst()
@@ -128,6 +135,21 @@ func (c *Core) takeTurns(out *Output) {
 		t.schedule(f)
 	}
 	t.askForEstimates(out)
+}
+
+// pacedEvent (core → core, by timer) reports that a pause of the main lane has elapsed (see window.pause).
+type pacedEvent struct{}
+
+func (pacedEvent) actor() ActorID { return ToCore }
+
+func (t *turns) endPauseLater(out *Output) {
+	if t.pacing || t.main.cost() >= t.window.size {
+		return
+	}
+	if wait := t.window.pause(t.main.cost()); wait > 0 {
+		t.pacing = true
+		out.Timers = append(out.Timers, Timer{Micros: wait.Microseconds(), Event: pacedEvent{}})
+	}
 }
 
 func (r *Request) canceled() error {
@@ -161,7 +183,7 @@ func (t *turns) forgetInFlight() {
 // tickTurns fails the waiting writes that can't succeed any more, and keeps lost writes from blocking the lanes.
 func (c *Core) tickTurns() {
 	t := &c.turns
-	if t.count > 0 && c.leader != 0 && len(c.writes.own) == 0 && c.lag.idle() && c.now-t.movedAt >= c.readRetryTicks() {
+	if t.count > 0 && c.leader != 0 && len(c.writes.own) == 0 && !c.applying() && c.now-t.movedAt >= c.readRetryTicks() {
 		t.forgetInFlight()
 	}
 	// A write that is admitted just before its deadline times out anyway. If its whole flow did that, the flow would

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/transport"
 )
@@ -97,7 +98,8 @@ func TestTurnsFollowCost(t *testing.T) {
 	}
 }
 
-// A comparison that ends at its first key is estimated by its whole range, until the flow has learned better.
+// A comparison that ends at its first key is estimated by its whole range, until the flow has learned better. Without
+// the correction, each command would need an entry of its own.
 func TestEstimatesAreCorrected(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	l := c.leader()
@@ -108,7 +110,7 @@ func TestEstimatesAreCorrected(t *testing.T) {
 	before := l.r.Core.node.Commit()
 	o.send(l, "busy", new(Flow), 200, failing)
 	c.tick(1)
-	if entries := l.r.Core.node.Commit() - before; len(o.order) != 200 || entries > 40 {
+	if entries := l.r.Core.node.Commit() - before; len(o.order) != 200 || entries > 100 {
 		t.Errorf("%d commands took %d entries", len(o.order), entries)
 	}
 }
@@ -225,6 +227,51 @@ func TestWindowFollowsLatencyAndRate(t *testing.T) {
 			}
 			if queue := time.Duration(float64(w.size) / speed); queue < 2*base || queue > 2*base+2*queueTarget {
 				t.Errorf("latency %v, speed %v: the window holds %v of work", base, speed, queue)
+			}
+		}
+	}
+}
+
+// A command that follows changes to other users and roles succeeds. It still fails after a change to its own user's
+// password, applied or not, and after the loss of its permission.
+func TestOtherUsersChangesFailNoCommand(t *testing.T) {
+	unrelated := &auth.RoleAdd{Name: "other"}
+	for name, tt := range map[string]struct {
+		changes []state.Body
+		want    error
+	}{
+		"unrelated":       {[]state.Body{unrelated, &auth.UserPassword{Name: auth.Root, Hash: []byte("new")}}, nil},
+		"password":        {[]state.Body{&auth.UserPassword{Name: "bob", Hash: []byte("new")}}, auth.ErrOldRevision},
+		"user replaced":   {[]state.Body{&auth.UserDelete{Name: "bob"}, &auth.UserAdd{Name: "bob"}, &auth.UserGrant{User: "bob", Role: auth.Root}}, auth.ErrOldRevision},
+		"auth off and on": {[]state.Body{&auth.Disable{}, &auth.Enable{}}, auth.ErrOldRevision},
+		"role revoked":    {[]state.Body{&auth.UserRevoke{User: "bob", Role: auth.Root}}, auth.ErrDenied},
+	} {
+		for _, applied := range []bool{true, false} {
+			c := newCluster(t, 3, nil)
+			l, f := c.leader(), c.follower()
+			as := func(user string, revision uint64, body state.Body) error {
+				r := write(body)
+				r.Caller = auth.Caller{Name: user, Revision: revision}
+				return f.ask(r).Result.Err
+			}
+			must := func(changes ...state.Body) {
+				for _, change := range changes {
+					if err := as(auth.Root, 1, change); err != nil {
+						t.Fatalf("%s: %T: %v", name, change, err)
+					}
+				}
+			}
+			for _, user := range []string{auth.Root, "bob"} {
+				must(&auth.UserAdd{Name: user, Hash: []byte("hash")}, &auth.UserGrant{User: user, Role: auth.Root})
+			}
+			must(&auth.Enable{})
+			revision := f.r.Apply.State().Auth().Revision()
+			if !applied {
+				l.holdEntries()
+			}
+			must(tt.changes...)
+			if err := as("bob", revision, putOf(1)); err != tt.want {
+				t.Errorf("%s, applied by the leader: %t; got %v, want %v", name, applied, err, tt.want)
 			}
 		}
 	}

@@ -3,11 +3,13 @@ package replica
 import (
 	"slices"
 	"time"
+
+	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // window is the cost that a member admits into each lane (see turns). A small window leaves disks and links idle, and a
-// large window makes every client wait. The member therefore times one write after another, from admission to apply,
-// and measures the cost that it completes in that time. As in FAST TCP, the next window is
+// large window makes every client wait. The member therefore measures the rate at which it completes its writes, and
+// the base latency of a commit. As in FAST TCP, the next window is
 //
 //	windowMin + rate × (2 × base latency + queueTarget)
 //
@@ -18,39 +20,80 @@ import (
 // turn raise the window.
 type window struct {
 	size, most time.Duration
-	clock      func() int64 // microseconds
-	// full is true if a write has waited for room since the last sample.
-	full bool
-	// finished is the actual cost of this member's completed writes, and applied that of all applied commands.
-	finished, applied time.Duration
+	target     time.Duration // the latency that a full window should have
+	clock      func() int64  // microseconds
+
+	// The rate is measured in periods that last at least the target, and end with a sample.
+	began    int64
+	finished time.Duration // the actual cost of this member's writes in the period
+	full     bool          // a write has had to wait in the period
 
 	sample  sample
-	latency time.Duration    // of the last sample
-	bases   [8]time.Duration // the last measurements of the base latency, newest first
+	latency time.Duration // of the last sample
+	base    baseLatency
+
+	applied time.Duration // the cost of all applied commands
+	// busy is the time, in microseconds, for which the apply actor has had entries. It excludes the time since busySince.
+	busy, busySince int64
+	applying        bool
+
+	// burst is the cost that the main lane has admitted since the time burstAt (see pause).
+	burst   time.Duration
+	burstAt int64
 }
 
-// sample is the write that is being timed, with the window's counters at its admission.
+// sample is the write that is being timed from admission to apply, with the window's counters at its admission.
 type sample struct {
-	request           *Request
-	began             int64
-	ahead             time.Duration // this member's writes in flight
-	finished, applied time.Duration
-	over              bool // the write has been applied
+	request     *Request
+	began, busy int64
+	applied     time.Duration
+	over        bool // the write has been applied
 }
 
 const (
-	windowMin   = 2 * time.Millisecond
+	windowMin   = time.Millisecond
 	queueTarget = 20 * time.Millisecond
+	// A write has met no queue if its own bytes and the other commands explain at most 1/quietShare of its latency, and
+	// cost at most quietMax. The smallest windows of all members together stay below that cost.
+	quietShare = 8
+	quietMax   = 10 * windowMin
 )
 
 func newWindow(most time.Duration, clock func() int64) window {
-	return window{size: min(queueTarget/2, most), most: most, clock: clock}
+	return window{size: min(queueTarget/2, most), most: most, target: queueTarget, clock: clock}
 }
 
-// admitted begins a sample unless a sample is in progress.
+func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
+
+// scale returns d × a / b without overflow.
+func scale(d, a, b time.Duration) time.Duration {
+	return time.Duration(float64(d) * float64(a) / float64(b))
+}
+
+// setApplying records whether the apply actor has entries.
+func (w *window) setApplying(applying bool) {
+	if applying != w.applying {
+		now := w.clock()
+		w.busy, w.busySince, w.applying = w.busyAt(now), now, applying
+	}
+}
+
+func (w *window) busyAt(now int64) int64 {
+	if w.applying {
+		return w.busy + now - w.busySince
+	}
+	return w.busy
+}
+
+// admitted begins a sample unless a sample is in progress. After an idle time, it also begins a period.
 func (w *window) admitted(r *Request, ahead time.Duration) {
-	if w.sample.request == nil {
-		w.sample = sample{request: r, began: w.clock(), ahead: ahead, finished: w.finished, applied: w.applied}
+	if w.sample.request != nil {
+		return
+	}
+	now := w.clock()
+	w.sample = sample{request: r, began: now, busy: w.busyAt(now), applied: w.applied}
+	if ahead == 0 && w.finished == 0 {
+		w.began = now
 	}
 }
 
@@ -72,35 +115,75 @@ func (w *window) adjust(applied time.Duration) {
 	if !s.over {
 		return
 	}
-	w.latency = time.Duration(w.clock()-s.began) * time.Microsecond
-	cost := s.request.turn.cost
-	quiet := s.ahead <= windowMin && w.applied-s.applied-cost <= w.latency/4
-	if quiet {
-		w.noteBase(max(w.latency-cost, 1))
+	now, cost := w.clock(), s.request.turn.cost
+	w.latency, w.sample = micros(now-s.began), sample{}
+	committing := w.latency - micros(w.busyAt(now)-s.busy)
+	others := w.applied - s.applied - cost + state.BytesCost(len(s.request.Body))
+	if others <= min(committing/quietShare, quietMax) {
+		w.base.measured(committing)
+	} else {
+		w.base.push(min(w.base.get(), w.latency))
 	}
-	base := min(slices.Min(w.bases[:]), w.latency)
+	base := w.base.get()
 	// The last term lets the next long command commit while the previous command is applied, unless commits are so fast
 	// that little would be gained.
-	target := 2*base + queueTarget + min(cost, 8*base)
-	next := windowMin + time.Duration(float64(w.finished-s.finished)*float64(target)/float64(max(w.latency, time.Microsecond)))
-	switch {
-	case next > w.size:
-		w.size = min(next, 4*w.size)
-	case w.full || w.latency > target: // otherwise the low rate only shows that the clients send little
-		w.size = (w.size + next) / 2
+	w.target = 2*base + queueTarget + min(cost, 8*base)
+	if period := micros(now - w.began); period >= w.target || !w.full {
+		w.resize(max(period, w.target))
+		w.began, w.finished, w.full = now, 0, false
 	}
-	if quiet && !w.full {
-		w.size = max(w.size, target/2) // the next burst doesn't have to start slowly
-	}
-	w.size, w.full, w.sample = min(w.size, w.most), false, sample{}
 }
 
-func (w *window) noteBase(latency time.Duration) {
-	copy(w.bases[1:], w.bases[:])
-	w.bases[0] = latency
-	for i := range w.bases {
-		if w.bases[i] == 0 {
-			w.bases[i] = latency
+// resize ends a period. If no write has waited, a low rate only shows that the clients send little. The window then
+// returns to a size from which the next burst doesn't have to start slowly.
+func (w *window) resize(period time.Duration) {
+	next := windowMin + scale(w.finished, w.target, period)
+	if !w.full {
+		next = max(next, w.target/2)
+	}
+	w.size = min(max(next, (w.size+next)/2), w.most)
+}
+
+// pause returns how long the main lane must wait before it admits more. A whole window that travels as one batch would
+// use the link, the disks and the apply actor in turn, rather than together. Writes are therefore admitted in eighths of
+// the window, a quarter faster than the window can sustain.
+func (w *window) pause(inFlight time.Duration) time.Duration {
+	if inFlight > 0 && w.burst < max(w.size/8, windowMin) {
+		return 0
+	}
+	if wait := scale(w.burst, w.target*4/5, w.size) - micros(w.clock()-w.burstAt); inFlight > 0 && wait >= time.Microsecond {
+		return wait
+	}
+	w.beginBurst()
+	return 0
+}
+
+func (w *window) beginBurst() { w.burst, w.burstAt = 0, w.clock() }
+
+// baseLatency is the time from admission to commit without a queue. Any sample can lower it. It rises only after eight
+// consecutive samples that have met no queue, which happens under load too: a higher latency shrinks the window.
+type baseLatency struct {
+	last         [8]time.Duration // newest first
+	measurements int
+}
+
+func (b *baseLatency) get() time.Duration { return slices.Min(b.last[:]) }
+
+func (b *baseLatency) push(latency time.Duration) {
+	copy(b.last[1:], b.last[:])
+	b.last[0] = latency
+}
+
+// measured records a sample that has met no queue. A process's first write may have waited for the member to catch up,
+// so that measurement is capped, and the second measurement replaces it.
+func (b *baseLatency) measured(latency time.Duration) {
+	if b.measurements++; b.measurements == 1 {
+		latency = min(latency, queueTarget)
+	}
+	if b.measurements <= 2 {
+		for range b.last {
+			b.push(latency)
 		}
 	}
+	b.push(latency)
 }

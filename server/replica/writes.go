@@ -101,13 +101,12 @@ func (c *Core) checkOverload(r *Request) error {
 		return ErrTooManyRequests
 	}
 	unanswered := int(c.origin.Seq+1-c.pendingFrom) + len(c.writes.own) + len(c.writes.reconfigure) + c.turns.count
-	asking := len(c.reads.waiting) + c.reads.inFlight + len(c.leaseRequests.bySeq) + int(c.reads.passedOn-c.reads.answered)
 	pending, limit := unanswered, c.cfg.PendingMax
 	switch f := c.turns.flowOf(r); {
 	case r.Kind == KeepAlive:
-		pending, limit = asking, 2*limit
+		pending, limit = c.PendingReads(), 2*limit
 	case r.Kind == Read || r.Kind == TimeToLive:
-		pending = asking
+		pending = c.PendingReads()
 	case len(f.waiting) < limit/64 && f.inFlight.cost() <= modestCost:
 		limit += limit / 16 // the refusals fall on the busy clients
 	}
@@ -178,6 +177,7 @@ func (c *Core) propose(out *Output) {
 	for i := range commands {
 		commands[i].Term = uint64(c.term)
 	}
+	c.callers.confirm(commands, c.applied, c.node.Checkpoint().End.Index+raft.Index(len(commands)))
 	entries := c.entries(commands)
 	first, err := c.node.Propose(entries)
 	if err != nil { // leadership transfer: the commands wait for the new leader or their deadline

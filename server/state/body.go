@@ -202,6 +202,9 @@ func IsLeaseCheckpoint(encoded []byte) bool {
 	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseCheckpoint
 }
 
+// IsAuthChange reports whether an encoded body is an [auth.Change].
+func IsAuthChange(encoded []byte) bool { return len(encoded) > 0 && bodyKind(encoded[0]) > kindLogin }
+
 // IsLeaseRevoke reports whether an encoded body revokes a lease.
 func IsLeaseRevoke(encoded []byte) bool {
 	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseRevoke

@@ -13,7 +13,7 @@ import (
 const (
 	commandCost = 3 * time.Microsecond
 	changeCost  = 2 * time.Microsecond  // a put or a tombstone
-	keyCost     = 100 * time.Nanosecond // a key that is compared or read
+	keyCost     = 200 * time.Nanosecond // a key that is compared or read
 	byteCost    = 8 * time.Nanosecond   // of the encoded command: sent, written to the WAL and copied into the store
 )
 
@@ -104,6 +104,10 @@ func (e *Estimator) Estimate(encoded []byte, s *State) (cost time.Duration, fixe
 	case *LeaseRevokeRequest:
 		if e.fixed = false; s != nil {
 			cost += s.RevokeCost(b.ID, revokeCostMax)
+		}
+	case *auth.RoleDelete:
+		if e.fixed = false; s != nil {
+			cost += time.Duration(s.auth.Users()) * keyCost
 		}
 	case auth.Change:
 		e.fixed = false

@@ -42,6 +42,6 @@ var creditMutants = []mutant{
 		{"server/replica/lost_state.go", "	if c.marks.inFlight || urgentChanges", "	if urgentChanges"},
 	}},
 	{id: "79f", name: "reads that wait for a stalled state machine are not bounded", edits: []edit{
-		{"server/replica/writes.go", " + int(c.reads.passedOn-c.reads.answered)", ""},
+		{"server/replica/reads.go", " + int(c.reads.passedOn-c.reads.answered)", ""},
 	}, tests: "./server/replica", run: "TestStalledStateMachine"},
 }

@@ -9,7 +9,7 @@ var loadMutants = []mutant{
 		{"server/replica/writes.go", " && kind != KeepAlive && ", " && "},
 	}, tests: "./sim", run: "TestRenewalBehindUnappliedEntries"},
 	{id: "161b", name: "a renewal is refused because too many writes are pending", edits: []edit{
-		{"server/replica/writes.go", "pending, limit = asking, 2*limit", "pending = max(pending, asking)"},
+		{"server/replica/writes.go", "pending, limit = c.PendingReads(), 2*limit", "pending = max(pending, c.PendingReads())"},
 	}},
 	{id: "161c", name: "a lease expires while its renewal waits on the leader", edits: []edit{
 		{"server/replica/apply_leases.go", "		a.lessor.deferRenewed(due, a.now, uint64(a.cfg.HeartbeatTicks))\n", ""},

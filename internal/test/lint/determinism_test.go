@@ -36,6 +36,8 @@ var excepted = map[string][]string{
 	"wal":                          {"time"},         // durations in a sync policy's settings and in what it reports; it reads no clock (see below)
 	"internal/member/recovery":     {"time"},         // durations on the clock of its Host
 	"sim":                          {"time"},         // durations of options and of what a run took, as the command prints them
+	"server/state":                 {"time"},         // costs, which are computed from counts
+	"server/replica":               {"time"},         // the same, and durations on the member's clock
 	"server/batch":                 {"time"},         // durations on the member's clock
 	"internal/member/batching":     {"time"},         // the same
 	"internal/disk/diskmodel":      {"time"},         // durations on its caller's clock

@@ -56,6 +56,8 @@ func largePut() replica.Request {
 	return write(&mvcc.PutRequest{Key: key("large", 0), Value: make([]byte, 256<<10)})
 }
 
+func largePuts(r *run) func() { return r.repeat(300, largePut()) }
+
 func comparisons(r *run) func() {
 	r.load("keys", 20_000)
 	from, end := span("keys")

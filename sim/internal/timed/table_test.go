@@ -35,8 +35,14 @@ type row struct {
 	dead          bool // the busy client sends no requests
 }
 
+var (
+	slowDisks = Options{Sync: 10 * time.Millisecond}
+	distant   = Options{RoundTrip: 60 * time.Millisecond}
+)
+
 var table = []row{
-	{name: "small puts", activity: smallPuts(10_000), places: []string{atLeader, atAll}, saturates: true},
+	{name: "small puts", activity: smallPuts(10_000), places: everywhere, saturates: true},
+	{name: "large puts", activity: largePuts, places: everywhere, saturates: true},
 	{name: "comparisons", activity: comparisons, places: everywhere, saturates: true},
 	{name: "sorted ranges", activity: sortedRanges, places: everywhere},
 	{name: "range deletes", activity: rangeDeletes, places: everywhere, saturates: true},
@@ -45,14 +51,18 @@ var table = []row{
 	{name: "renewals", activity: renewals, places: everywhere},
 	{name: "watchers", activity: watchers, places: everywhere},
 	{name: "watch catch-up", activity: watchCatchUp, places: []string{atAll}},
-	{name: "role changes", activity: roleChanges, places: []string{atLeader, atFollower}},
+	{name: "role changes", activity: roleChanges, places: everywhere},
 	{name: "logins", activity: logins, places: everywhere},
 	{name: "compactions", activity: compactions, places: everywhere},
 	{name: "snapshots", activity: snapshots, places: []string{atLeader, atFollower}, snapshotBytes: 8 << 20},
 	{name: "follower catch-up", activity: followerCatchUp, places: []string{atLeader, atFollower}},
 	{name: "mass expiry", activity: massExpiry, places: []string{atLeader}, dead: true},
+	{name: "slow disks, small puts", activity: smallPuts(20_000), places: []string{atLeader, atFollower}, Options: slowDisks, saturates: true},
+	{name: "slow disks, large puts", activity: largePuts, places: []string{atAll}, Options: slowDisks, saturates: true},
+	{name: "distant, small puts", activity: smallPuts(20_000), places: []string{atLeader, atFollower}, Options: distant, saturates: true},
+	{name: "distant, large puts", activity: largePuts, places: []string{atLeader}, Options: distant, saturates: true},
 	{name: "five members, comparisons", activity: comparisons, places: []string{atAll}, Options: Options{Members: 5}, saturates: true},
-	{name: "slow follower, comparisons", activity: comparisons, places: []string{atFollower}, slowness: 4, saturates: true},
+	{name: "slow follower, comparisons", activity: comparisons, places: []string{atLeader, atFollower}, slowness: 4, saturates: true},
 }
 
 const (
