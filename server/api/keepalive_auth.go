@@ -44,7 +44,16 @@ func (u *renewingUser) authorize(ctx context.Context, a authorizer, v *auth.View
 // the applied state may therefore permit the renewal, as it always does in etcd.
 func (s *Service) authorizeKeepAlive(ctx context.Context, user *renewingUser, lease int64) error {
 	markChecked(ctx)
-	if v := s.backend.Auth(); !v.Enabled() || user.authorize(ctx, s.authorizer, v, v.Admin) == nil {
+	v := s.backend.Auth()
+	if !v.Enabled() {
+		return nil
+	}
+	select {
+	case <-s.stranded(): // the member would never learn that the caller has lost its permission
+		return errDiskStalled
+	default:
+	}
+	if user.authorize(ctx, s.authorizer, v, v.Admin) == nil {
 		return nil
 	}
 	check := func(view *state.View, err error) error {

@@ -86,6 +86,29 @@ func (b laggingBackend) Status() Status {
 	return status
 }
 
+// strandedBackend applies no further entries.
+type strandedBackend struct{ *fakeBackend }
+
+func (strandedBackend) ProposeUnawaited(auth.Caller, state.Body) {}
+
+func (strandedBackend) Stranded() <-chan struct{} {
+	closed := make(chan struct{})
+	close(closed)
+	return closed
+}
+
+func TestStrandedMemberAuthorizesNoRenewal(t *testing.T) {
+	s := newTester(t)
+	service := NewService(strandedBackend{s.svc.backend.(*fakeBackend)})
+	if _, err := service.keepAlive(bg, new(renewingUser), 1); err != nil {
+		t.Errorf("without authentication: %v", err)
+	}
+	s.authOn()
+	if _, err := service.keepAlive(as("root"), new(renewingUser), 1); err != errDiskStalled {
+		t.Errorf("as root: %v", err)
+	}
+}
+
 // The applied state permits a renewal at a member with a backlog, but not at a member that is merely cut off.
 func TestKeepAliveIsAuthorizedDuringBacklog(t *testing.T) {
 	for _, c := range []struct {

@@ -37,6 +37,13 @@
 // the entry is durable on a majority, it is committed and every member applies it.
 // Member 2's apply actor recognizes its request ID and responds to the client.
 //
+// # Turns
+//
+// A write is proposed or forwarded only after it has been admitted. Each member bounds
+// the estimated cost of its admitted writes (window.go), and its waiting clients take
+// turns by cost (turns.go). A member whose apply actor lags asks its peers to pause
+// their busy clients (lag.go).
+//
 // # At-most-once execution
 //
 // A forwarded request may be lost with the leader or with a connection, so it is resent
@@ -60,7 +67,8 @@
 // (lessor.go). When the lease expires, the leader proposes its revocation. The core
 // discards that proposal if the member has lost leadership in the meantime, or if the
 // unapplied entries already expire the lease, or revoke it and grant its ID again
-// (revocations.go).
+// (revocations.go). A keep-alive that waits on the leader defers its lease's expiry, and
+// passes a backlog of entries that don't concern its lease (renewals.go).
 //
 // # Time
 //
@@ -89,7 +97,8 @@
 // A leader whose disk is several times slower than the quorum's also transfers
 // leadership. While the leader's limit on uncommitted entries is reached, commands
 // wait in a bounded backlog (backlog.go). A follower whose write hangs keeps serving from
-// memory, and rejects requests once it can't catch up without its disk (stalled_disk.go).
+// memory, and rejects requests other than renewals once it can't catch up without its disk
+// (stalled_disk.go).
 //
 // # Disk corruption
 //

@@ -66,7 +66,8 @@ func (a *Apply) estimate(ev estimateEvent, out *Output) {
 }
 
 // noteEstimates lets the flows of an answered event take turns again.
-func (t *turns) noteEstimates(ev estimateEvent) {
+func (c *Core) noteEstimates(ev estimateEvent) {
+	t := &c.turns
 	t.estimating = false
 	for _, asked := range ev.Flows {
 		for i, cost := range asked.costs {
@@ -75,5 +76,6 @@ func (t *turns) noteEstimates(ev estimateEvent) {
 		}
 		asked.flow.asking = false
 		t.schedule(asked.flow)
+		c.admitModest(asked.flow)
 	}
 }

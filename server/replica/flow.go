@@ -13,6 +13,8 @@ type Flow struct {
 	// start and finish are the virtual times between which the first waiting write would run if all flows shared the
 	// member equally (see turns).
 	start, finish time.Duration
+	// servedAt is the tick of the flow's last turn, or at which the flow began to wait.
+	servedAt uint64
 	// estimated and actual are decaying sums over the applied writes whose cost depended on the stored data.
 	estimated, actual time.Duration
 
@@ -55,7 +57,7 @@ func (f *Flow) costOf(r *Request) time.Duration {
 	if t.fixed || f.estimated == 0 {
 		return t.estimate
 	}
-	return max(scale(t.estimate, f.actual, f.estimated), t.estimate/overestimateMax)
+	return min(max(scale(t.estimate, f.actual, f.estimated), t.estimate/overestimateMax), t.estimate+f.actual)
 }
 
 // learn compares an applied write's cost with its estimate.
@@ -72,11 +74,14 @@ func (f *Flow) takeFirst() *Request {
 	return r
 }
 
-// flowHeap orders flows by their virtual finish time. It implements heap.Interface.
+// flowHeap orders flows by their virtual finish time, and then by their last turn. It implements heap.Interface.
 type flowHeap []*Flow
 
-func (h flowHeap) Len() int           { return len(h) }
-func (h flowHeap) Less(i, j int) bool { return h[i].finish < h[j].finish }
+func (h flowHeap) Len() int { return len(h) }
+
+func (h flowHeap) Less(i, j int) bool {
+	return h[i].finish < h[j].finish || h[i].finish == h[j].finish && h[i].servedAt < h[j].servedAt
+}
 
 func (h flowHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]

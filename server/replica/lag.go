@@ -14,8 +14,8 @@ import (
 // their main lanes (see turns). The notice is a forward frame without requests, which older releases ignore.
 //
 // A slow minority must not slow the cluster. A follower may keep a peer idle for a ninth of the time, plus a quarter of
-// an election timeout. If that isn't enough, the peer ignores the follower until the follower has caught up. The leader
-// has no such limit, because its apply actor serves all renewals.
+// an election timeout. If that isn't enough, or if the follower lags for half an election timeout without a break, the peer ignores the
+// follower until the follower has caught up. The leader has no such limit, because its apply actor serves all renewals.
 type lag struct {
 	unapplied []committedEntries // oldest first
 	peers     []raft.NodeID      // empty on a learner
@@ -30,6 +30,7 @@ type committedEntries struct {
 
 type laggingPeer struct {
 	id    raft.NodeID
+	since uint64 // the tick since which the peer's notices have had no gap
 	until uint64 // the tick at which the peer's last notice ends
 	// debt grows by idleDebt for each tick in which the peer keeps this member idle, and falls by 1 in other ticks.
 	debt    int
@@ -86,6 +87,9 @@ func (l *lag) notice(from raft.NodeID, now uint64) {
 	if i < 0 {
 		i, l.behind = len(l.behind), append(l.behind, laggingPeer{id: from})
 	}
+	if now > l.behind[i].until {
+		l.behind[i].since = now
+	}
 	l.behind[i].until = now + noticeTicks
 }
 
@@ -114,6 +118,8 @@ func (c *Core) tickLag(out *Output) {
 		case p.id == c.leader:
 			p.ignored = false
 		case p.ignored:
+		case c.now-p.since >= uint64(c.cfg.ElectionTicks/2):
+			p.ignored, p.debt = true, max(p.debt, c.cfg.ElectionTicks)
 		case !c.applying() && len(c.turns.ready) > 0:
 			p.debt += idleDebt
 			p.ignored = p.debt > idleDebt*c.cfg.ElectionTicks/4

@@ -8,7 +8,8 @@ import (
 
 // A member whose WAL write hangs keeps serving its clients from memory (raft/stalled_disk.go). If it can't catch up
 // without its disk, its clients' requests could only time out, with an unknown outcome. The member is then stranded: it
-// rejects new requests before they have any effect, so that clients can use another member.
+// rejects new requests before they have any effect, so that clients can use another member. A follower still
+// forwards renewals.
 
 // checkStall tells Raft whether the write in flight has taken half an election timeout, and notes since when this member
 // has needed that write to catch up. It is called at every tick, and when a write completes.

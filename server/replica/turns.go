@@ -35,7 +35,7 @@ type turns struct {
 	main, modest outstanding
 	window       window
 	pacing       bool   // the timer for a pacedEvent runs
-	movedAt      uint64 // tick of the last admission or completion
+	movedAt      uint64 // tick of the last admission or completion in the main lane
 
 	estimator   state.Estimator
 	unestimated []*Flow
@@ -69,7 +69,7 @@ func (c *Core) awaitTurn(r *Request) {
 			f.listed, t.flows = true, append(t.flows, f)
 		}
 		if len(f.waiting) == 1 {
-			f.start = t.now
+			f.start, f.servedAt = t.now, c.now
 			t.schedule(f)
 		}
 	}
@@ -91,9 +91,8 @@ func (c *Core) admit(r *Request, lane *outstanding, cost time.Duration) {
 	t.window.admitted(r, t.main.cost()+t.modest.cost())
 	r.turn.lane, r.turn.laneMark, r.turn.flowMark = lane, lane.add(cost), t.flowOf(r).inFlight.add(cost)
 	if lane == &t.main {
-		t.window.burst += cost
+		t.window.burst, t.movedAt = t.window.burst+cost, c.now
 	}
-	t.movedAt = c.now
 	c.writes.own = append(c.writes.own, r)
 }
 
@@ -117,25 +116,44 @@ func (c *Core) takeTurns(out *Output) {
 	t := &c.turns
 	for len(t.ready) > 0 {
 		f := t.ready[0]
-		cost := f.finish - f.start
-		lane := c.laneFor(f, cost)
+		lane := c.laneFor(f, f.finish-f.start)
+		if lane == nil && t.main.cost() == 0 && c.overdue(f) && c.now-t.movedAt >= uint64(c.cfg.ElectionTicks) {
+			lane = &t.main // no lagging peer stops a client completely
+		}
 		if lane == nil {
 			t.window.full = true
 			t.endPauseLater(out)
 			break
 		}
-		r := f.takeFirst()
-		t.count, t.bytes = t.count-1, t.bytes-requestBytes(r)
-		if err := r.canceled(); err != nil {
-			r.Done(Reply{Err: err})
-		} else {
-			t.now, f.start = max(t.now, f.finish), f.finish
-			c.admit(r, lane, cost)
-		}
-		t.schedule(f)
+		t.now = max(t.now, f.finish)
+		c.admitFirst(f, lane, f.finish)
 	}
 	t.askForEstimates(out)
 }
+
+// admitFirst admits the first write of a ready flow. The flow's next write starts at the given virtual time.
+func (c *Core) admitFirst(f *Flow, lane *outstanding, next time.Duration) {
+	t := &c.turns
+	r := f.takeFirst()
+	t.count, t.bytes = t.count-1, t.bytes-requestBytes(r)
+	if err := r.canceled(); err != nil {
+		r.Done(Reply{Err: err})
+	} else {
+		c.admit(r, lane, f.finish-f.start)
+		f.start, f.servedAt = next, c.now
+	}
+	t.schedule(f)
+}
+
+// admitModest admits a flow's waiting writes while they fit into the modest lane, even if other flows are ahead.
+func (c *Core) admitModest(f *Flow) {
+	for t := &c.turns; f.heapAt != 0 && c.laneFor(f, f.finish-f.start) == &t.modest; {
+		c.admitFirst(f, &t.modest, f.start)
+	}
+}
+
+// overdue reports whether a flow has had no turn for an election timeout.
+func (c *Core) overdue(f *Flow) bool { return c.now-f.servedAt >= uint64(c.cfg.ElectionTicks) }
 
 // pacedEvent (core → core, by timer) reports that a pause of the main lane has elapsed (see window.pause).
 type pacedEvent struct{}
@@ -170,7 +188,9 @@ func (c *Core) complete(r *Request) {
 	f.inFlight.release(r.turn.flowMark)
 	f.learn(&r.turn)
 	t.window.completed(r)
-	t.movedAt = c.now
+	if r.turn.lane == &t.main {
+		t.movedAt = c.now
+	}
 }
 
 // forgetInFlight empties the lanes, because their writes may have been lost. Such writes complete only at their deadline.
@@ -180,10 +200,13 @@ func (t *turns) forgetInFlight() {
 	t.window.sample = sample{}
 }
 
-// tickTurns fails the waiting writes that can't succeed any more, and keeps lost writes from blocking the lanes.
+// tickTurns fails the waiting writes that can't succeed any more, and keeps lost writes from blocking the lanes. It also
+// moves overdue flows to the front: beside many busy flows, a long command's turn would come after its deadline.
 func (c *Core) tickTurns() {
 	t := &c.turns
-	if t.count > 0 && c.leader != 0 && len(c.writes.own) == 0 && !c.applying() && c.now-t.movedAt >= c.readRetryTicks() {
+	patience, unapplied := c.readRetryTicks(), c.lag.unapplied
+	upToDate := len(unapplied) == 0 || c.now-unapplied[0].tick <= patience/4
+	if t.count > 0 && t.main.cost() > 0 && c.leader != 0 && len(c.writes.own) == 0 && upToDate && c.now-t.movedAt >= patience {
 		t.forgetInFlight()
 	}
 	// A write that is admitted just before its deadline times out anyway. If its whole flow did that, the flow would
@@ -196,6 +219,10 @@ func (c *Core) tickTurns() {
 			}
 			return c.timeout(r)
 		})
+		if c.admitModest(f); f.heapAt != 0 && f.finish > t.now && c.overdue(f) {
+			f.start -= f.finish - t.now
+			t.schedule(f)
+		}
 	}
 	t.flows = slices.DeleteFunc(t.flows, func(f *Flow) bool {
 		f.listed = len(f.waiting) > 0

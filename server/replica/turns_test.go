@@ -148,7 +148,11 @@ func TestLostWritesLeaveTheWindow(t *testing.T) {
 	c.settle()
 	c.deliver = nil
 	o.send(f, "later", new(Flow), 10, putOf(1<<20))
-	if c.tick(f.r.Core.cfg.ElectionTicks); len(o.order) != 10 {
+	for range f.r.Core.cfg.ElectionTicks {
+		f.mustPut("k", "v") // the modest lane's progress says nothing about the main lane
+		c.tick(1)
+	}
+	if len(o.order) != 10 {
 		t.Errorf("replies within an election timeout: %v", o.order)
 	}
 }
@@ -176,8 +180,8 @@ func TestWaitingWritesEnd(t *testing.T) {
 	}
 }
 
-// Busy clients wait for a member whose apply actor lags: briefly for a follower, and without a limit for the leader.
-// Modest clients wait for neither.
+// Busy clients wait for a member whose apply actor lags: briefly for a follower. For the leader they slow down
+// to one write per election timeout. Modest clients wait for neither.
 func TestPeersWaitForLaggingMember(t *testing.T) {
 	for _, leaderLags := range []bool{false, true} {
 		c := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTicks = 20 })
@@ -199,10 +203,14 @@ func TestPeersWaitForLaggingMember(t *testing.T) {
 		if c.tick(8); slices.Contains(o.order, "busy") == leaderLags {
 			t.Errorf("the leader lags: %t; replies after half an election timeout: %v", leaderLags, o.order)
 		}
-		resume()
-		if c.tick(noticeTicks); len(o.order) != 2 {
-			t.Errorf("the leader lags: %t; replies at the end: %v", leaderLags, o.order)
+		o.send(other, "revocation", new(Flow), 1, &state.LeaseRevokeRequest{ID: 1})
+		if c.settle(); !slices.Contains(o.order, "revocation") {
+			t.Errorf("the leader lags: %t; a small write that needs an estimate waits", leaderLags)
 		}
+		if c.tick(15); len(o.order) != 3 {
+			t.Errorf("the leader lags: %t; replies after an election timeout: %v", leaderLags, o.order)
+		}
+		resume()
 	}
 }
 
@@ -274,5 +282,53 @@ func TestOtherUsersChangesFailNoCommand(t *testing.T) {
 				t.Errorf("%s, applied by the leader: %t; got %v, want %v", name, applied, err, tt.want)
 			}
 		}
+	}
+}
+
+// By cost alone, a large put's turn would come long after its deadline, because many busy flows share the virtual time.
+func TestLongCommandIsNotStarved(t *testing.T) {
+	c := newCluster(t, 1, nil)
+	l := c.leader()
+	l.holdEntries()
+	var o outcomes
+	for range 100 {
+		o.send(l, "busy", new(Flow), 200, putOf(4<<10))
+	}
+	c.settle()
+	o.send(l, "long", new(Flow), 1, putOf(1<<20))
+	for range 3 * l.r.Core.cfg.ElectionTicks {
+		if len(l.held) > 0 {
+			l.step(l.held[0]) // one entry for each tick
+			l.held = l.held[1:]
+		}
+		l.r.Core.turns.window.most = windowMin
+		c.tick(1)
+	}
+	if !slices.Contains(o.order, "long") {
+		t.Errorf("the put still waits after %d other writes", len(o.order))
+	}
+}
+
+// A delete was estimated before its range was filled. The error must not multiply the next estimate.
+func TestCorrectionIsBounded(t *testing.T) {
+	var f Flow
+	f.learn(&turn{estimated: true, estimate: time.Microsecond, cost: 40 * time.Millisecond})
+	if cost := f.costOf(&Request{turn: turn{estimate: 2 * time.Millisecond}}); cost > 42*time.Millisecond {
+		t.Errorf("the corrected estimate is %v", cost)
+	}
+}
+
+// Under other members' load, no write is free of a queue. A member still learns the latency to a new leader.
+func TestBaseLatencyRisesAfterLeaderChange(t *testing.T) {
+	var b baseLatency
+	b.measured(time.Millisecond)
+	for _, want := range []time.Duration{time.Millisecond, 100 * time.Millisecond} {
+		for range 20 {
+			b.bounded(100*time.Millisecond, 110*time.Millisecond)
+		}
+		if b.get() != want {
+			t.Errorf("the base latency is %v, want %v", b.get(), want)
+		}
+		b.doubt()
 	}
 }

@@ -122,7 +122,7 @@ func (w *window) adjust(applied time.Duration) {
 	if others <= min(committing/quietShare, quietMax) {
 		w.base.measured(committing)
 	} else {
-		w.base.push(min(w.base.get(), w.latency))
+		w.base.bounded(committing, w.latency)
 	}
 	base := w.base.get()
 	// The last term lets the next long command commit while the previous command is applied, unless commits are so fast
@@ -165,6 +165,7 @@ func (w *window) beginBurst() { w.burst, w.burstAt = 0, w.clock() }
 type baseLatency struct {
 	last         [8]time.Duration // newest first
 	measurements int
+	doubted      int // the number of further samples that may raise the base latency although they meet a queue
 }
 
 func (b *baseLatency) get() time.Duration { return slices.Min(b.last[:]) }
@@ -174,11 +175,26 @@ func (b *baseLatency) push(latency time.Duration) {
 	b.last[0] = latency
 }
 
+// doubt is called when the leader changes. The latency may now be higher, and other members' load may leave no sample
+// without a queue.
+func (b *baseLatency) doubt() { b.doubted = len(b.last) }
+
+// bounded records a sample that may have met a queue.
+func (b *baseLatency) bounded(committing, latency time.Duration) {
+	base := b.get()
+	if b.doubted > 0 {
+		base, b.doubted = max(base, committing), b.doubted-1
+	}
+	b.push(min(base, latency))
+}
+
 // measured records a sample that has met no queue. A process's first write may have waited for the member to catch up,
 // so that measurement is capped, and the second measurement replaces it.
 func (b *baseLatency) measured(latency time.Duration) {
-	if b.measurements++; b.measurements == 1 {
-		latency = min(latency, queueTarget)
+	b.doubted = 0
+	if b.measurements++; b.measurements == 1 && latency > queueTarget {
+		latency = queueTarget
+		b.doubt()
 	}
 	if b.measurements <= 2 {
 		for range b.last {
