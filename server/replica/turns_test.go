@@ -290,6 +290,7 @@ func TestLongCommandIsNotStarved(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	l := c.leader()
 	l.holdEntries()
+	l.r.Core.turns.window.size, l.r.Core.turns.window.most = windowMin, windowMin
 	var o outcomes
 	for range 100 {
 		o.send(l, "busy", new(Flow), 200, putOf(4<<10))
@@ -297,11 +298,11 @@ func TestLongCommandIsNotStarved(t *testing.T) {
 	c.settle()
 	o.send(l, "long", new(Flow), 1, putOf(1<<20))
 	for range 3 * l.r.Core.cfg.ElectionTicks {
-		if len(l.held) > 0 {
-			l.step(l.held[0]) // one entry for each tick
-			l.held = l.held[1:]
+		held := l.held // one window for each tick
+		l.held = nil
+		for _, ev := range held {
+			l.step(ev)
 		}
-		l.r.Core.turns.window.most = windowMin
 		c.tick(1)
 	}
 	if !slices.Contains(o.order, "long") {
