@@ -23,11 +23,11 @@ func (in *installation) checkBacklog() (warning string, err error) {
 		return fmt.Sprintf("etcd is running on %s, so the database may lack the latest writes in etcd's WAL, and will lack all later writes; "+
 			"to get all writes, stop etcd's members with SIGTERM, the leader last, and use the leader's database", file), nil
 	case b.Committed > 0 && !in.options.AllowMissingWrites:
-		return "", fmt.Errorf("%w: %s ends before %d of the committed writes in etcd's WAL, as after a crash or kill -9; %s, then repeat the %s with the leader's database; "+
+		return "", fmt.Errorf("%w: %s lacks at least %d of the committed writes in etcd's WAL, as after a crash or kill -9; %s, then repeat the %s with the leader's database; "+
 			"if etcd can't be started any more, add --allow-missing-writes, which drops those writes",
 			ErrMissingWrites, file, b.Committed, applyBacklog, in.command)
 	case b.Committed > 0:
-		return fmt.Sprintf("%s ends before %d of the writes in etcd's WAL, at least %d of them committed, and Holdfast won't have those writes; keep etcd's files if you may need them",
+		return fmt.Sprintf("%s lacks %d of the writes in etcd's WAL, at least %d of them committed, and Holdfast won't have those writes; keep etcd's files if you may need them",
 			file, b.Committed+b.Uncertain, b.Committed), nil
 	case b.Uncertain > 0:
 		return fmt.Sprintf("%s may lack the last %d of the writes in etcd's WAL; no acknowledged write is missing if this member was the leader and was stopped last, with SIGTERM; "+

@@ -188,10 +188,10 @@ func (s *Service) readTxn(ctx context.Context, r *pb.TxnRequest, txn *mvcc.TxnRe
 	if err := s.reserveMemory(ctx, view, r); err != nil {
 		return nil, err
 	}
-	if comparesRanges(r) { // other long reads take turns by the memory of their rows
-		done, err := budget.ConnOf(ctx).Scan(ctx)
+	if comparesRanges(r) {
+		done, err := beginLongRead(ctx)
 		if err != nil {
-			return nil, ToGRPC(err)
+			return nil, err
 		}
 		defer done()
 	}
@@ -200,6 +200,13 @@ func (s *Service) readTxn(ctx context.Context, r *pb.TxnRequest, txn *mvcc.TxnRe
 		return nil, ToGRPC(err)
 	}
 	return txnPB(s.header(res.Revision), res), nil
+}
+
+// beginLongRead waits until the request's connection may begin a read whose time grows with the stored data. Unless it
+// fails, the caller must call done. Ranges don't need this limit, because they wait for the memory of their rows.
+func beginLongRead(ctx context.Context) (done func(), err error) {
+	done, err = budget.ConnOf(ctx).Scan(ctx)
+	return done, ToGRPC(err)
 }
 
 // comparesRanges reports whether a transaction, or a transaction inside it, compares a range.

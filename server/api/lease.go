@@ -80,6 +80,11 @@ func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequ
 		if err != nil {
 			return nil, err
 		}
+		done, err := beginLongRead(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
 		resp.Keys = view.LeaseKeys(r.ID)
 	}
 	resp.Header = s.headerNow()
@@ -102,6 +107,11 @@ func allLeases(v *state.View, c auth.Caller) error {
 // LeaseLeases lists the leases that this member knows of; like etcd it doesn't
 // ask a quorum.
 func (s *Service) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	done, err := beginLongRead(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
 	view, err := s.backend.View(ctx, false)
 	if err != nil {
 		return nil, ToGRPC(err)

@@ -70,6 +70,11 @@ func alarmText(a state.Alarm) string {
 // members can be compared, and a Holdfast and an etcd with the same history,
 // too.
 func (s *Service) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
+	done, err := beginLongRead(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
 	view, err := s.backend.View(ctx, false)
 	if err != nil {
 		return nil, ToGRPC(err)
@@ -89,6 +94,11 @@ func (s *Service) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVRe
 // Hash hashes the whole store. etcd hashes its database file here. The hashes
 // of one cluster's members can be compared, those of Holdfast and etcd can't.
 func (s *Service) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
+	done, err := beginLongRead(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
 	view, err := s.backend.View(ctx, false)
 	if err != nil {
 		return nil, ToGRPC(err)

@@ -14,8 +14,9 @@ import (
 // their main lanes (see turns). The notice is a forward frame without requests, which older releases ignore.
 //
 // A slow minority must not slow the cluster. A follower may keep a peer idle for a ninth of the time, plus a quarter of
-// an election timeout. If that isn't enough, or if the follower lags for half an election timeout without a break, the peer ignores the
-// follower until the follower has caught up. The leader has no such limit, because its apply actor serves all renewals.
+// an election timeout. If that isn't enough, or if the follower lags for half an election timeout without a break, the
+// peer ignores the follower until the follower has caught up. The leader has no such limit, because its apply actor
+// serves all renewals.
 type lag struct {
 	unapplied []committedEntries // oldest first
 	peers     []raft.NodeID      // empty on a learner
