@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -215,8 +213,8 @@ func (m *hungMember) expectRejections(t *testing.T) {
 	if _, err := m.client.Put(patient(t), "rejected", "v"); err == nil || !strings.Contains(err.Error(), "had no effect") {
 		t.Errorf("put: %v, want a rejection without effect", err)
 	}
-	if _, err := m.client.KeepAliveOnce(timeout(t, poll.Limit), m.lease); !errors.As(err, new(rpctypes.EtcdError)) {
-		t.Errorf("renewal: %v, want a final error", err)
+	if _, err := m.client.KeepAliveOnce(patient(t), m.lease); err != nil {
+		t.Errorf("renewal: %v, although the leader needs nothing from this member's disk", err)
 	}
 	must(m.client.Get(patient(t), "k", clientv3.WithSerializable()))(t)
 	must(m.client.Status(patient(t), m.ClientURL))(t)
