@@ -161,6 +161,7 @@ func (s *Server) run() {
 	s.work.Go(s.upkeep.Run)
 	s.work.Go(func() { s.memory.Run(s.stopping) })
 	s.work.Go(func() { s.metrics.SampleRoundTrips(s.member, s.stopping) })
+	s.work.Go(func() { s.tls.Follow(s.stopping) })
 	s.work.Go(s.becomeReady)
 	s.work.Go(func() { s.member.WatchStart(s.ready, s.stopping) })
 	s.work.Go(func() { s.member.AskPeers(s.memberClient().Members) })

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/pki"
 	"github.com/holdfast-db/holdfast/internal/base/socket"
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
@@ -33,6 +34,20 @@ func OpenTLS(set *settings.Settings, log *slog.Logger) (t TLS, err error) {
 	}
 	t.Peer, err = o.newSource("peer", set.PeerTLS, set.ListenPeer)
 	return t, err
+}
+
+// Follow checks the files periodically until stop is closed.
+func (t TLS) Follow(stop <-chan struct{}) {
+	if t == (TLS{}) {
+		return
+	}
+	tlsfiles.Follow(stop, func() {
+		for _, source := range []*tlsconf.Source{t.Client, t.Peer} {
+			if source != nil {
+				source.Files()
+			}
+		}
+	})
 }
 
 type tlsOpener struct {

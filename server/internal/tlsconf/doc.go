@@ -4,10 +4,8 @@
 //
 // # Checks per connection
 //
-//  1. Each handshake stats the certificate, key, CA and revocation list files, and reloads them if
-//     they have changed. The certificate and key are loaded as a pair. If they don't match, as
-//     during a rotation, or a file can't be read, the last valid set stays in use and a warning is
-//     logged. Open connections are not affected.
+//  1. Each handshake checks the certificate, key, CA and revocation list files, and reloads those
+//     that have changed (package tlsfiles). Open connections are not affected.
 //  2. crypto/tls verifies the chain. Incoming certificates are verified if a CA is configured or
 //     certificates are required. When this member dials, the chain is always verified, except with
 //     self-signed certificates.
@@ -27,7 +25,7 @@
 // the CA only once. It checks addresses and revocation after the handshake, so the other side
 // doesn't learn why the connection was closed, and it ignores the revocation list when dialing. Its
 // peer port accepts any client certificate signed by the CA. In Holdfast the other side gets a TLS
-// alert, the CA can be replaced without a restart, and a revocation list may be PEM or DER.
+// alert, the CA can be replaced without a restart, and more file formats are accepted.
 //
 // # Limitations
 //

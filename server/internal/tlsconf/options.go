@@ -8,23 +8,12 @@ import (
 	"log/slog"
 	"strings"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 )
 
-// Files are the paths of certificates and keys. "" means that a file isn't
-// used.
-type Files struct {
-	// Cert and Key are the pair to present, both in PEM; a chain has the leaf
-	// first.
-	Cert, Key string
-	// ClientCert and ClientKey are presented when this member dials; without
-	// them, Cert and Key are.
-	ClientCert, ClientKey string
-	// CA verifies the other side's certificate; without it the machine's CAs
-	// do.
-	CA string
-	// CRL is a list of revoked certificates, DER or PEM.
-	CRL string
-}
+// Files are the paths of certificates and keys.
+type Files = tlsfiles.Files
 
 // Options are the rules for connections with clients, or with peers.
 type Options struct {

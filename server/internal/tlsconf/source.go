@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 )
 
 // Source makes the TLS configurations for clients or for peers, always from the
@@ -14,15 +16,19 @@ type Source struct {
 	options Options
 	log     *slog.Logger
 
-	mu      sync.Mutex
-	loaded  *generation // the last valid one
-	read    contents    // of the files when they were last read, valid or not
-	seen    stamps      // of the files then
-	recheck bool        // a file changed so recently that its next change may not show in its stamp
-	failure string      // why the files' present content is not in use
-	warned  struct {    // what the log says of the present files
+	loader *tlsfiles.Loader
+
+	mu     sync.Mutex
+	loaded *generation
+	warned struct { // what the log says of the present files
 		list, ended bool // the revocation list is out of date; the certificate has ended
 	}
+}
+
+// generation is a set of files with its listeners' configuration. It never changes.
+type generation struct {
+	*tlsfiles.Set
+	server *tls.Config
 }
 
 // New reads all files once. Any problem with them is an error at this point.
@@ -39,89 +45,42 @@ func New(options Options) (*Source, error) {
 	if options.Logger == nil {
 		options.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Source{options: options, log: options.Logger}
-	s.noteStamps(options.stamps())
-	var err error
-	if s.read, err = options.read(); err != nil {
-		return nil, err
-	}
-	g, err := options.parse(&s.read)
+	loader, err := tlsfiles.New(options.Files, tlsfiles.Options{Log: options.Logger, Now: options.Now})
 	if err != nil {
 		return nil, err
 	}
-	s.use(g)
-	return s, nil
+	return &Source{options: options, log: options.Logger, loader: loader}, nil
 }
 
-// use makes a generation the present one. The caller holds mu, except in New.
-func (s *Source) use(g *generation) {
-	g.server = s.newServer(g)
-	s.loaded, s.failure = g, ""
-	s.warned.list, s.warned.ended = false, false
-}
+// Files checks the files, and returns the content in use.
+func (s *Source) Files() *tlsfiles.Set { return s.current().Set }
 
-// current reads the files again if they changed, and returns the last valid
-// generation.
+// current checks the files, and returns the generation in use.
 func (s *Source) current() *generation {
-	now := s.options.stamps()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now != s.seen || s.recheck {
-		s.noteStamps(now)
-		s.reload()
+	if set := s.loader.Current(); s.loaded == nil || set != s.loaded.Set {
+		s.loaded = &generation{Set: set}
+		s.loaded.server = s.newServer(s.loaded)
+		s.warned.list, s.warned.ended = false, false
 	}
-	if ends := s.loaded.listEnds; !s.warned.list && !ends.IsZero() && s.options.Now().After(ends) {
+	if list := s.loaded.Revoked; !s.warned.list && list != nil && !list.NextUpdate.IsZero() && s.options.Now().After(list.NextUpdate) {
 		s.warned.list = true
-		s.log.Warn("the certificate revocation list is past its next update time; it is still enforced", "crl-file", s.options.CRL, "next-update", ends)
+		s.log.Warn("the certificate revocation list is past its next update time; it is still enforced", "crl-file", s.options.CRL, "next-update", list.NextUpdate)
 	}
-	if ends := s.loaded.pair.Leaf.NotAfter; !s.warned.ended && s.options.Now().After(ends) {
+	if ends := s.loaded.Pair.Leaf.NotAfter; !s.warned.ended && s.options.Now().After(ends) {
 		s.warned.ended = true
 		s.log.Warn("this member's TLS certificate has expired; replace the file (no restart needed)", "cert-file", s.options.Cert, "not-after", ends)
 	}
 	return s.loaded
 }
 
-// noteStamps remembers the files' stamps. Their times are imprecise (by some
-// milliseconds), so two changes in quick succession may look like one.
-func (s *Source) noteStamps(now stamps) {
-	s.seen, s.recheck = now, false
-	for i := range now {
-		if time.Since(now[i].changed) < stampCoarse {
-			s.recheck = true
-		}
-	}
-}
-
-// reload reads the files and uses their content if it is valid and new. Invalid
-// content is looked at again when it changes, not at each handshake.
-func (s *Source) reload() {
-	read, err := s.options.read()
-	if err == nil && read.equal(&s.read) {
-		return
-	}
-	var g *generation
-	if err == nil {
-		s.read = read
-		g, err = s.options.parse(&read)
-	}
-	if err != nil {
-		if s.failure != err.Error() {
-			s.failure = err.Error()
-			s.log.Warn("cannot reload the changed TLS files; still using the previous files", "error", s.failure)
-		}
-		return
-	}
-	s.use(g)
-	s.log.Info("reloaded the changed TLS files", "cert-file", s.options.Cert, "trusted-ca-file", s.options.CA,
-		"crl-file", s.options.CRL, "not-after", g.pair.Leaf.NotAfter)
-}
-
 // newServer makes the listeners' configuration for a generation. All
 // connections share it, so that sessions can be resumed until the files change.
 func (s *Source) newServer(g *generation) *tls.Config {
 	c := &tls.Config{
-		Certificates: []tls.Certificate{*g.pair},
-		ClientCAs:    g.ca,
+		Certificates: []tls.Certificate{*g.Pair},
+		ClientCAs:    g.Pool,
 		MinVersion:   max(s.options.MinVersion, tls.VersionTLS12),
 		MaxVersion:   s.options.MaxVersion,
 		CipherSuites: s.options.CipherSuites,
@@ -178,14 +137,14 @@ func (s *Source) Client(host string) *tls.Config {
 	g := s.current()
 	c := &tls.Config{
 		ServerName:         host,
-		RootCAs:            g.ca,
+		RootCAs:            g.Pool,
 		MinVersion:         max(s.options.MinVersion, tls.VersionTLS12),
 		MaxVersion:         s.options.MaxVersion,
 		CipherSuites:       s.options.CipherSuites,
 		InsecureSkipVerify: s.options.SelfMade,
 		Time:               s.options.Now,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return g.dialing, nil
+			return g.Dialing, nil
 		},
 	}
 	c.VerifyConnection = func(state tls.ConnectionState) error { return s.verify(g, &state) }

@@ -501,23 +501,3 @@ func TestTLSVersionAndCipherNames(t *testing.T) {
 		}
 	}
 }
-
-// FuzzRevoked: any revocation list gives serial numbers or an error.
-func FuzzRevoked(f *testing.F) {
-	ca, err := pki.NewAuthority("CA", time.Now(), year)
-	if err != nil {
-		f.Fatal(err)
-	}
-	der, err := ca.Revoke([]*x509.Certificate{ca.Cert}, time.Now(), year)
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Add(der)
-	f.Add([]byte("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n"))
-	f.Fuzz(func(t *testing.T, content []byte) {
-		serials, _, err := parseRevoked(content)
-		if err == nil && serials == nil {
-			t.Error("neither serials nor an error")
-		}
-	})
-}

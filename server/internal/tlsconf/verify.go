@@ -23,7 +23,7 @@ var errNotAllowed = errors.New("client certificate authentication failed")
 // chains were verified some time ago.
 func (s *Source) verify(g *generation, state *tls.ConnectionState) error {
 	for _, cert := range state.PeerCertificates { // all that were sent, as in etcd
-		if g.revoked[string(cert.SerialNumber.Bytes())] {
+		if g.Revoked.Has(cert) {
 			return fmt.Errorf("transport: certificate serial %x revoked", cert.SerialNumber.Bytes())
 		}
 	}
@@ -63,7 +63,7 @@ var errNoServer = errors.New("tls: the peer certificate is valid only for client
 // members show such certificates themselves, or where an operator has listed who may connect.
 func (s *Source) checkMember(g *generation, leaf *x509.Certificate) error {
 	listed := len(s.options.AllowedCNs)+len(s.options.AllowedHostnames) > 0
-	if !s.options.MembersOnly || listed || forServers(leaf) || !forServers(g.dialing.Leaf) {
+	if !s.options.MembersOnly || listed || forServers(leaf) || !forServers(g.Dialing.Leaf) {
 		return nil
 	}
 	return errNoServer

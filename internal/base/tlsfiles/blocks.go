@@ -1,0 +1,133 @@
+package tlsfiles
+
+import (
+	"bytes"
+	"encoding/asn1"
+	"encoding/base64"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// block is one object in a file.
+type block struct {
+	label string // of the PEM block; "" in other formats
+	line  int    // where the PEM block begins
+	der   []byte
+	err   error // why der is unusable
+}
+
+// fault adds the block's position to an error.
+func (b block) fault(err error) error {
+	if b.line == 0 {
+		return err
+	}
+	return fmt.Errorf("line %d: %w", b.line, err)
+}
+
+// is reports whether the block's label ends with one of the words.
+func (b block) is(words ...string) bool {
+	for _, word := range words {
+		if strings.HasSuffix(b.label, word) {
+			return true
+		}
+	}
+	return false
+}
+
+// standard reports whether encoding/pem finds the block too. Only such a block may invalidate a
+// file that has valid blocks, because etcd and released members skip all other blocks.
+func (b block) standard(content []byte) bool {
+	for p, rest := pem.Decode(content); p != nil && b.err == nil; p, rest = pem.Decode(rest) {
+		if p.Type == b.label && bytes.Equal(p.Bytes, b.der) {
+			return true
+		}
+	}
+	return false
+}
+
+// toASCII drops byte-order marks and the zero bytes of UTF-16. Unlike a decoder, it also handles
+// a concatenation of files in different encodings.
+var toASCII = strings.NewReplacer("\x00", "", "\xef\xbb\xbf", "", "\xff\xfe", "", "\xfe\xff", "")
+
+var toNewlines = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// splitBlocks returns the objects of a file in PEM, DER or bare base64.
+func splitBlocks(content []byte) []block {
+	text := toNewlines.Replace(toASCII.Replace(string(content)))
+	if strings.Contains(text, "-----BEGIN ") {
+		return splitPEM(text)
+	}
+	if der, err := decodeBase64(text); err == nil {
+		content = der
+	}
+	var blocks []block
+	for len(bytes.TrimSpace(content)) > 0 {
+		var value asn1.RawValue
+		rest, err := asn1.Unmarshal(content, &value)
+		if err != nil || content[0] != 0x30 { // a SEQUENCE
+			return append(blocks, block{err: errors.New("the data is incomplete, or is not PEM, DER or base64")})
+		}
+		blocks, content = append(blocks, block{der: value.FullBytes}), rest
+	}
+	return blocks
+}
+
+func decodeBase64(text string) ([]byte, error) {
+	return base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), ""))
+}
+
+var errEncrypted = errors.New("the key is encrypted: decrypt it with openssl pkey")
+
+// splitPEM differs from encoding/pem in two ways: a block needs no lines of its own, and a damaged
+// block is returned with an error instead of being skipped. Lines that begin with # are comments.
+func splitPEM(text string) (blocks []block) {
+	var open *block
+	var body strings.Builder
+	end := func(err error) {
+		if open.err == nil {
+			open.err = err
+		}
+		blocks, open = append(blocks, *open), nil
+		body.Reset()
+	}
+	noEnd := errors.New("the PEM block has no END line")
+	for n, line := range strings.Split(text, "\n") {
+		if strings.HasPrefix(strings.TrimSpace(line), "#") {
+			continue
+		}
+		prefixed := false // other text may be meant to disable a block, so the block is not used
+		for i, piece := range strings.Split(line, "-----") {
+			word, label, _ := strings.Cut(piece, " ")
+			switch {
+			case i > 0 && word == "BEGIN":
+				if open != nil {
+					end(noEnd)
+				}
+				open = &block{label: label, line: n + 1}
+				if prefixed {
+					open.err = errors.New("other text precedes BEGIN")
+				}
+			case i > 0 && word == "END" && open == nil:
+				blocks = append(blocks, block{label: label, line: n + 1, err: errors.New("the PEM block has no BEGIN line")})
+			case i > 0 && word == "END":
+				var err error
+				open.der, err = decodeBase64(body.String())
+				end(err)
+			case open == nil && strings.Contains(piece, "\x30\x82"):
+				blocks = append(blocks, block{line: n + 1, err: errors.New("DER data is mixed with PEM")})
+			case open == nil:
+				prefixed = prefixed || strings.TrimSpace(piece) != ""
+			case strings.Contains(piece, "4,ENCRYPTED"):
+				open.err = errEncrypted
+			case !strings.Contains(piece, ":"): // not a header
+				body.WriteString(piece)
+			}
+		}
+	}
+	if open != nil {
+		end(noEnd)
+	}
+	return blocks
+}

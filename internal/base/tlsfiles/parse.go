@@ -1,0 +1,233 @@
+package tlsfiles
+
+import (
+	"cmp"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/asn1"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// ErrIncomplete means that a file has both usable and unusable blocks. A function that returns
+// ErrIncomplete also returns the usable blocks.
+var ErrIncomplete = errors.New("a part of the file is not in use")
+
+// ReadCertificates returns the certificates of a file, in their order. It ignores keys and
+// revocation lists. Any other unusable block is an error, which may be ErrIncomplete.
+func ReadCertificates(path string) ([]*x509.Certificate, error) {
+	return read(path, fileBytesMax, func(content []byte) ([]*x509.Certificate, error) { return parseCertificates(content, false) })
+}
+
+// ReadKey returns the first private key of a file.
+func ReadKey(path string) (crypto.Signer, error) { return read(path, fileBytesMax, parseKey) }
+
+// ReadRevocations returns the union of a file's revocation lists. The error may be ErrIncomplete.
+func ReadRevocations(path string) (*Revocations, error) {
+	return read(path, listBytesMax, parseRevocations)
+}
+
+func read[V any](path string, bytesMax int64, parse func([]byte) (V, error)) (V, error) {
+	f := file{path: path, bytesMax: bytesMax}
+	f.refresh()
+	return parseFile(&f, "file", parse)
+}
+
+// parseFile adds the file's role and path to an error.
+func parseFile[V any](f *file, role string, parse func([]byte) (V, error)) (v V, err error) {
+	if err = f.err; err == nil {
+		v, err = parse(f.content)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s %s: %w", role, f.path, err)
+	}
+	return v, err
+}
+
+// outcome returns the error for a file with found usable objects, and a fault for each unusable block.
+func outcome(object string, found int, faults []error) error {
+	switch {
+	case found == 0 && len(faults) == 0:
+		return fmt.Errorf("contains no PEM %s", object)
+	case found == 0:
+		return fmt.Errorf("contains no PEM %s that is usable: %w", object, faults[0])
+	case len(faults) == 1:
+		return fmt.Errorf("%w: %w", ErrIncomplete, faults[0])
+	case len(faults) > 1:
+		return fmt.Errorf("%w: %w (first of %d unusable blocks)", ErrIncomplete, faults[0], len(faults))
+	}
+	return nil
+}
+
+// parseCertificates returns no certificate if strict is set and a standard block is invalid.
+func parseCertificates(content []byte, strict bool) (certs []*x509.Certificate, err error) {
+	var faults []error
+	for _, b := range splitBlocks(content) {
+		if b.is("KEY", "PARAMETERS", "CRL", "REQUEST") {
+			continue
+		}
+		found, err := b.certificates()
+		if err != nil && strict && b.label == "CERTIFICATE" && b.standard(content) {
+			return nil, b.fault(err)
+		}
+		if err != nil {
+			faults = append(faults, b.fault(err))
+		}
+		certs = append(certs, found...)
+	}
+	return certs, outcome("certificate", len(certs), faults)
+}
+
+func (b block) certificates() ([]*x509.Certificate, error) {
+	var pkcs7 struct { // RFC 2315 §9.1; Windows also labels it CERTIFICATE
+		Type   asn1.ObjectIdentifier
+		Signed struct {
+			Version          int
+			Digests, Content asn1.RawValue
+			Certificates     asn1.RawValue `asn1:"tag:0"`
+		} `asn1:"explicit,tag:0"`
+	}
+	var pkcs12 struct{ Version int }
+	switch {
+	case b.err != nil:
+		return nil, b.err
+	case b.label == "TRUSTED CERTIFICATE":
+		return parseTrusted(b.der)
+	case !slices.Contains([]string{"", "CERTIFICATE", "X509 CERTIFICATE", "PKCS7"}, b.label):
+		return nil, fmt.Errorf("unknown PEM label %.40q", b.label)
+	case decodes(b.der, &pkcs7):
+		return x509.ParseCertificates(pkcs7.Signed.Certificates.Bytes)
+	case decodes(b.der, &pkcs12) && pkcs12.Version == 3:
+		return nil, errors.New("PKCS #12 is not supported: convert the file with openssl pkcs12 -nodes")
+	case len(b.der) == 0:
+		return nil, errors.New("the PEM block is empty")
+	}
+	return x509.ParseCertificates(b.der)
+}
+
+func decodes(der []byte, into any) bool {
+	_, err := asn1.Unmarshal(der, into)
+	return err == nil
+}
+
+// parseTrusted reads OpenSSL's certificate with trust settings. System bundles also use this format
+// for distrusted CAs, so the settings must permit TLS.
+func parseTrusted(der []byte) ([]*x509.Certificate, error) {
+	var cert asn1.RawValue
+	var settings struct {
+		Trust  []asn1.ObjectIdentifier `asn1:"optional"`
+		Reject []asn1.ObjectIdentifier `asn1:"optional,tag:0"`
+	}
+	rest, err := asn1.Unmarshal(der, &cert)
+	if err == nil && len(rest) > 0 {
+		_, err = asn1.Unmarshal(rest, &settings)
+	}
+	if err != nil {
+		return nil, err
+	}
+	forTLS := func(use asn1.ObjectIdentifier) bool { // serverAuth, clientAuth, any
+		return slices.Contains([]string{"1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2", "2.5.29.37.0"}, use.String())
+	}
+	if slices.ContainsFunc(settings.Reject, forTLS) || len(settings.Trust) > 0 && !slices.ContainsFunc(settings.Trust, forTLS) {
+		return nil, errors.New("the certificate's trust settings exclude TLS")
+	}
+	return x509.ParseCertificates(cert.FullBytes)
+}
+
+func parseKey(content []byte) (crypto.Signer, error) {
+	var faults []error
+	for _, b := range splitBlocks(content) {
+		if b.label != "" && !b.is("PRIVATE KEY") {
+			continue
+		}
+		if b.is("ENCRYPTED PRIVATE KEY") {
+			b.err = errEncrypted
+		}
+		if b.err == nil {
+			if key, err := x509.ParsePKCS1PrivateKey(b.der); err == nil {
+				return key, nil
+			}
+			if key, err := x509.ParseECPrivateKey(b.der); err == nil {
+				return key, nil
+			}
+			key, err := x509.ParsePKCS8PrivateKey(b.der)
+			if signer, ok := key.(crypto.Signer); ok && err == nil {
+				return signer, nil
+			}
+		}
+		faults = append(faults, b.fault(cmp.Or(b.err, errors.New("not an RSA, ECDSA or Ed25519 key in PKCS #1, PKCS #8 or SEC 1"))))
+	}
+	return nil, outcome("private key", 0, faults)
+}
+
+// newPair puts the key's certificate first, because exports of a chain have no fixed order. It
+// returns nil if the key has no certificate.
+func newPair(chain []*x509.Certificate, key crypto.Signer) *tls.Certificate {
+	public := key.Public().(interface{ Equal(crypto.PublicKey) bool })
+	for i, leaf := range chain {
+		if public.Equal(leaf.PublicKey) && (i == 0 || !leaf.IsCA) {
+			pair := &tls.Certificate{PrivateKey: key, Leaf: leaf}
+			for _, cert := range slices.Concat(chain[i:i+1], chain[:i], chain[i+1:]) {
+				pair.Certificate = append(pair.Certificate, cert.Raw)
+			}
+			return pair
+		}
+	}
+	return nil
+}
+
+// Revocations are the serial numbers in one or more revocation lists.
+type Revocations struct {
+	NextUpdate time.Time // the earliest of all lists; zero if no list has one
+	serials    map[string]bool
+}
+
+// Has reports whether the certificate's serial number is revoked, regardless of the issuer, as in
+// etcd. A nil Revocations has no certificate.
+func (r *Revocations) Has(cert *x509.Certificate) bool {
+	return r != nil && r.serials[string(cert.SerialNumber.Bytes())]
+}
+
+func parseRevocations(content []byte) (*Revocations, error) {
+	r, lists := &Revocations{serials: map[string]bool{}}, 0
+	var faults []error
+	for _, b := range splitBlocks(content) {
+		if b.is("CERTIFICATE", "KEY") {
+			continue
+		}
+		list, err := x509.ParseRevocationList(asVersion2(b.der))
+		if err = cmp.Or(b.err, err); err != nil {
+			if b.standard(content) {
+				return nil, b.fault(err)
+			}
+			faults = append(faults, b.fault(err))
+			continue
+		}
+		lists++
+		for _, entry := range list.RevokedCertificateEntries {
+			r.serials[string(entry.SerialNumber.Bytes())] = true
+		}
+		if next := list.NextUpdate; !next.IsZero() && (r.NextUpdate.IsZero() || next.Before(r.NextUpdate)) {
+			r.NextUpdate = next
+		}
+	}
+	if lists == 0 {
+		r = nil
+	}
+	return r, outcome("revocation list", lists, faults)
+}
+
+// asVersion2 inserts the version field that a list of version 1 lacks (RFC 5280 §5.1), because
+// crypto/x509 reads only version 2. The signature becomes invalid, but is never verified.
+func asVersion2(der []byte) []byte {
+	var list struct{ Signed, Algorithm, Signature asn1.RawValue }
+	if !decodes(der, &list) || len(list.Signed.Bytes) == 0 || list.Signed.Bytes[0] == asn1.TagInteger {
+		return der
+	}
+	list.Signed.FullBytes, list.Signed.Bytes = nil, slices.Concat([]byte{asn1.TagInteger, 1, 1}, list.Signed.Bytes)
+	der, _ = asn1.Marshal(list) // raw values always encode
+	return der
+}
