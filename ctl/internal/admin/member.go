@@ -324,9 +324,25 @@ func (s *startFlags) String() string {
     --advertise-client-urls %s --listen-client-urls %s`,
 		cli.Quoted(s.Name), cli.Quoted(s.InitialCluster), cli.Quoted(s.PeerURLs), cli.Quoted(s.PeerURLs), cli.Quoted(s.ClientURLs), cli.Quoted(s.ClientURLs))
 	if strings.Contains(s.PeerURLs+s.ClientURLs, "https://") {
-		text += "\n\nAdd the same certificate flags as on the other members."
+		text += "\n\nAdd the same certificate flags as on the other members.\n" + certificateStep(strings.Split(s.PeerURLs+","+s.ClientURLs, ","))
 	}
 	return text
+}
+
+// certificateStep says how a member gets certificates for its https URLs. It is empty without such URLs.
+func certificateStep(urls []string) string {
+	var hosts []string
+	for _, text := range urls {
+		if u, err := url.Parse(text); err == nil && u.Scheme == "https" && !slices.Contains(hosts, u.Hostname()) {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	if hosts == nil {
+		return ""
+	}
+	list := cli.Visible(strings.Join(hosts, ","))
+	return fmt.Sprintf("The member's certificates must list %s. If they don't, renew them before the member starts, and copy them to its machine:\n\n"+
+		"  holdfast cert DIR --renew --hosts PREVIOUS_HOSTS,%s", list, list)
 }
 
 // checkPeerURLs refuses URLs that other machines can't dial. The cluster would take them, and then not reach the member.
@@ -387,7 +403,11 @@ func newMemberUpdate() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return out.Print(map[string]string{"updated": hexID(id)}, "Member %16x updated in cluster %16x\n", id, r.Header.ClusterId)
+			err = out.Print(map[string]string{"updated": hexID(id)}, "Member %16x updated in cluster %16x\n", id, r.Header.ClusterId)
+			if step := certificateStep(urls); step != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), step) // the standard output is etcdctl's
+			}
+			return err
 		})
 	})
 	return cmd

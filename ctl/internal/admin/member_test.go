@@ -42,6 +42,22 @@ func TestStartFlags(t *testing.T) {
 	}
 }
 
+// A member at a new https address can't connect until its certificates list that address.
+func TestMemberChangesNameTheCertificateStep(t *testing.T) {
+	c := servertest.Start(t, 3)
+	c.Stop(2)
+	t.Setenv("HOLDFAST_ENDPOINTS", c.Addr(c.Leader()))
+	secure := func() string { return " --peer-urls https://" + proc.UnusedAddress(t) }
+	const step = "holdfast cert DIR --renew --hosts PREVIOUS_HOSTS,127."
+	if out := expectRun(t, "member replace n3 --wait=false", 0); strings.Contains(out, "certificate") {
+		t.Errorf("advice on certificates for a plaintext member:\n%s", out)
+	}
+	expectRun(t, "member replace n3 --wait=false"+secure(), 0, step)
+	program.ExpectStderr(t, "member update n3"+secure(), step)
+	t.Setenv("HOLDFAST_ENDPOINTS", servertest.Start(t, 1).Addr(0))
+	expectRun(t, "member add n2 --learner"+secure(), 0, step)
+}
+
 func TestStartFlagsOnSharedHost(t *testing.T) {
 	member := func(id uint64, peer string, clients ...string) *pb.Member {
 		return &pb.Member{ID: id, PeerURLs: []string{peer}, ClientURLs: clients}
