@@ -12,14 +12,16 @@ import (
 	"time"
 )
 
-// backdate is how long before its creation a certificate's validity begins, for
+// Backdate is how long before its creation a certificate's validity begins, for
 // machines whose clocks are late.
-const backdate = 5 * time.Minute
+const Backdate = 5 * time.Minute
 
 // Authority signs certificates.
 type Authority struct {
 	Cert *x509.Certificate
 	Key  crypto.Signer
+
+	issuers []*x509.Certificate // of Cert, toward the root; empty for a root
 }
 
 // NewAuthority makes an authority whose certificate is valid for the given
@@ -51,9 +53,13 @@ type Request struct {
 	Valid          time.Duration
 }
 
-// Issue signs a certificate for a new key.
+// Issue signs a certificate for a new key. An intermediate authority appends its chain.
 func (a *Authority) Issue(r Request, now time.Time) (*Pair, error) {
-	return issue(r, now, a.Cert, a.Key)
+	pair, err := issue(r, now, a.Cert, a.Key)
+	if err == nil {
+		pair.Cert = append(pair.Cert, Encode(a.intermediates())...)
+	}
+	return pair, err
 }
 
 // SelfSigned makes a certificate that is signed with its own key.
@@ -88,12 +94,16 @@ func issue(r Request, now time.Time, parent *x509.Certificate, signer crypto.Sig
 // Revoke makes a revocation list, in DER, of all given certificates. Its number
 // is the time, so that later lists replace earlier ones.
 func (a *Authority) Revoke(certs []*x509.Certificate, now time.Time, valid time.Duration) ([]byte, error) {
-	list := &x509.RevocationList{Number: big.NewInt(now.UnixNano()), ThisUpdate: now.Add(-backdate), NextUpdate: now.Add(valid)}
+	list := &x509.RevocationList{Number: big.NewInt(now.UnixNano()), ThisUpdate: now.Add(-Backdate), NextUpdate: now.Add(valid)}
 	for _, c := range certs {
 		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries,
 			x509.RevocationListEntry{SerialNumber: c.SerialNumber, RevocationTime: now})
 	}
-	der, err := x509.CreateRevocationList(rand.Reader, list, a.Cert, a.Key)
+	issuer := *a.Cert
+	if issuer.KeyUsage == 0 { // permits every use, but crypto/x509 demands the bit
+		issuer.KeyUsage = x509.KeyUsageCRLSign
+	}
+	der, err := x509.CreateRevocationList(rand.Reader, list, &issuer, a.Key)
 	if err != nil {
 		return nil, fmt.Errorf("pki: revocation list: %w", err)
 	}
@@ -115,7 +125,7 @@ func template(name string, now time.Time, valid time.Duration) *x509.Certificate
 	return &x509.Certificate{
 		SerialNumber: new(big.Int).SetBytes(serial[:]),
 		Subject:      pkix.Name{Organization: []string{"holdfast"}, CommonName: name},
-		NotBefore:    now.Add(-backdate),
+		NotBefore:    now.Add(-Backdate),
 		NotAfter:     now.Add(valid),
 	}
 }

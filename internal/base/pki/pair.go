@@ -5,11 +5,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 )
 
 // Pair is a certificate and its private key, in PEM.
@@ -47,24 +45,6 @@ func (p *Pair) Write(certFile, keyFile string) error {
 		return err
 	}
 	return Replace(certFile, p.Cert, 0o644)
-}
-
-// Replace writes a file under a temporary name and renames it to path.
-func Replace(path string, content []byte, mode os.FileMode) error {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
-	if err != nil {
-		return fmt.Errorf("pki: %w", err)
-	}
-	defer os.Remove(f.Name()) // fails, without harm, once it was renamed
-	_, err = f.Write(content)
-	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return fmt.Errorf("pki: write %s: %w", path, err)
-	}
-	return nil
 }
 
 // LoadAuthority reads an authority's files as Write writes them.

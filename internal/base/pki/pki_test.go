@@ -20,7 +20,7 @@ func authority(t *testing.T, valid time.Duration) *Authority {
 	return a
 }
 
-func parse(t *testing.T, p *Pair) *x509.Certificate {
+func parse(t testing.TB, p *Pair) *x509.Certificate {
 	t.Helper()
 	block, _ := pem.Decode(p.Cert)
 	cert, err := x509.ParseCertificate(block.Bytes)
@@ -51,7 +51,7 @@ func TestIssue(t *testing.T) {
 		{"address", "10.0.0.1", x509.ExtKeyUsageServerAuth, time.Now(), true},
 		{"IPv6 address", "::1", x509.ExtKeyUsageServerAuth, time.Now(), true},
 		{"name", "n1.example", x509.ExtKeyUsageServerAuth, time.Now(), true},
-		{"a late clock", "n1.example", x509.ExtKeyUsageServerAuth, time.Now().Add(-backdate / 2), true},
+		{"a late clock", "n1.example", x509.ExtKeyUsageServerAuth, time.Now().Add(-Backdate / 2), true},
 		{"another name", "n2.example", x509.ExtKeyUsageServerAuth, time.Now(), false},
 		{"another use", "n1.example", x509.ExtKeyUsageClientAuth, time.Now(), false},
 		{"outlives the authority", "n1.example", x509.ExtKeyUsageServerAuth, time.Now().Add(2 * year), false},

@@ -8,6 +8,7 @@ import (
 	"encoding/asn1"
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 	"time"
 )
@@ -189,6 +190,15 @@ type Revocations struct {
 // etcd. A nil Revocations has no certificate.
 func (r *Revocations) Has(cert *x509.Certificate) bool {
 	return r != nil && r.serials[string(cert.SerialNumber.Bytes())]
+}
+
+// Serials returns the revoked serial numbers, in ascending order.
+func (r *Revocations) Serials() (serials []*big.Int) {
+	for serial := range r.serials {
+		serials = append(serials, new(big.Int).SetBytes([]byte(serial)))
+	}
+	slices.SortFunc(serials, (*big.Int).Cmp)
+	return serials
 }
 
 func parseRevocations(content []byte) (*Revocations, error) {

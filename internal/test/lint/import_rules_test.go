@@ -163,7 +163,7 @@ var rules = map[string]rule{
 	"ctl/internal/access": {[]string{"internal/cli/...", cobra, etcdAPI, etcdClient, xterm},
 		"is a client of any etcd server"},
 	"ctl/internal/admin": {[]string{"ctl/internal/advice", "ctl/internal/serve", "server", "server/api", "server/options", "wal", "internal/base/pki",
-		"internal/base/platform", "internal/cli/...", "internal/disk", "internal/member/capacity", "internal/member/reason", "internal/member/setaside", cobra,
+		"internal/base/platform", "internal/base/tlsfiles", "internal/cli/...", "internal/disk", "internal/member/capacity", "internal/member/reason", "internal/member/setaside", cobra,
 		etcdAPI, etcdClient, grpc},
 		"is a client of a running cluster; doctor also reads a member's settings and disk"},
 	"ctl/internal/advice": {[]string{"internal/cli", "internal/member/reason"},

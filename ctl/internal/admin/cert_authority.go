@@ -1,0 +1,193 @@
+package admin
+
+import (
+	"cmp"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/pki"
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// revokedList is the name of the list of revoked certificates.
+const revokedList = "revoked.crl"
+
+// caPath returns the path of a file in the CA's directory.
+func (p *certPlan) caPath(name string) string { return filepath.Join(cmp.Or(p.ca, p.dir), name) }
+
+// loadAuthority sets p.authority, and p.trusted to the content of its ca.crt.
+func (p *certPlan) loadAuthority() (err error) {
+	certFile, keyFile := p.caPath("ca.crt"), p.caPath("ca.key")
+	p.trusted, err = tlsfiles.ReadCertificates(certFile)
+	key, keyErr := tlsfiles.ReadKey(keyFile)
+	if err = cmp.Or(err, keyErr); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("the CA is needed (%w): put ca.crt and ca.key back, or pass their directory as --ca", err)
+	} else if err != nil {
+		return err
+	}
+	if p.authority, err = pki.FindAuthority(p.trusted, key); err != nil {
+		return fmt.Errorf("%s and %s are not a CA: %w; restore the CA's files, or pass their directory as --ca", certFile, keyFile, err)
+	}
+	return nil
+}
+
+// addAuthority loads or creates the CA, and plans DIR/ca.crt.
+func (p *certPlan) addAuthority(mayCreate bool) error {
+	if mayCreate && p.ca == "" && !fileExists(p.path("ca.crt")) && !fileExists(p.path("ca.key")) {
+		return p.newAuthority()
+	}
+	if err := p.loadAuthority(); err != nil {
+		return err
+	}
+	// After a CA rotation through the subdirectory "next", the retired CA can remain in its place.
+	next, err := tlsfiles.ReadCertificates(p.caPath("next/ca.crt"))
+	if err == nil && !slices.ContainsFunc(next, p.authority.Cert.Equal) && !next[0].NotBefore.Before(p.authority.Cert.NotBefore) {
+		newer := fmt.Sprintf("%s has a newer CA than %s: if the cluster has moved to the newer CA, use that directory", p.caPath("next"), p.caPath(""))
+		if p.renew && p.ca == "" {
+			return fmt.Errorf("%s; otherwise add --ca %s", newer, cli.Quoted(p.dir))
+		}
+		p.printWarning("%s", newer)
+	}
+	return p.copyAuthority()
+}
+
+func (p *certPlan) newAuthority() (err error) {
+	if p.authority, err = pki.NewAuthority("holdfast CA", p.now, max(caYears*oneYear, p.valid+oneYear)); err != nil {
+		return err
+	}
+	pair, err := p.authority.Pair()
+	if err != nil {
+		return err
+	}
+	p.trusted = p.authority.Chain()
+	p.addPair(pair, p.path("ca.crt"), p.path("ca.key"))
+	p.report("created", p.path("ca.crt"), p.authority.Cert)
+	return nil
+}
+
+// copyAuthority makes DIR/ca.crt verify the CA's certificates. A file that does so already keeps its other CAs.
+func (p *certPlan) copyAuthority() error {
+	path := p.path("ca.crt")
+	old, err := tlsfiles.ReadCertificates(path)
+	if err != nil && fileExists(path) {
+		return fmt.Errorf("%w; remove the file to get a copy of the CA's", err)
+	}
+	refreshed := p.authority.Refresh(old)
+	trusts := func(ca *x509.Certificate) bool {
+		return slices.ContainsFunc(p.authority.Chain(), func(c *x509.Certificate) bool { return c.Equal(ca) || pki.Issued(ca, c) })
+	}
+	if slices.ContainsFunc(refreshed, trusts) {
+		if p.trusted = refreshed; slices.Equal(refreshed, old) {
+			p.report("kept", path, old[slices.IndexFunc(old, trusts)])
+			return nil
+		}
+	} else if old != nil {
+		target, _ := filepath.EvalSymlinks(path) // the file was just read
+		if fileExists(filepath.Join(filepath.Dir(target), "ca.key")) {
+			return fmt.Errorf("%s has its own CA, %s, which differs from --ca: omit --ca, or name another directory", p.dir, target)
+		}
+		p.printWarning("%s was the certificate of another CA: install new certificates only once the cluster trusts their CA", path)
+	}
+	p.files = append(p.files, pki.File{Path: path, Content: pki.Encode(p.trusted), Mode: 0o644})
+	p.report("copied", path, p.authority.Cert)
+	return nil
+}
+
+// checkAuthorityDates refuses a CA that would end a new certificate's validity early.
+func (p *certPlan) checkAuthorityDates() error {
+	for _, c := range p.authority.Chain() {
+		name := fmt.Sprintf("the CA %q in %s", c.Subject.CommonName, p.caPath("ca.crt"))
+		switch left := c.NotAfter.Sub(p.now); {
+		case left < time.Second:
+			return fmt.Errorf("%s expired on %s: rotate the CA (docs/tls.md)", name, p.date(c.NotAfter))
+		case p.now.Before(c.NotBefore):
+			return fmt.Errorf("%s is not valid before %s: check this machine's clock", name, p.date(c.NotBefore))
+		case left < p.valid:
+			// The margin leaves time to repeat the command.
+			return fmt.Errorf("%s expires on %s, before a new certificate would: rotate the CA (docs/tls.md), or shorten the validity with --valid-for %s",
+				name, p.date(c.NotAfter), max(left.Truncate(time.Hour)-time.Hour, (left/2).Truncate(time.Second), time.Second))
+		}
+	}
+	return nil
+}
+
+// beginList plans a list of revoked certificates, so that members can start with its flags before a key is stolen.
+func (p *certPlan) beginList() error {
+	if fileExists(p.path(revokedList)) {
+		return nil
+	}
+	revoked, err := p.revokedBefore()
+	if err != nil {
+		return err
+	}
+	if err := p.addList(revoked); err != nil { // kubeadm's CAs, for example, sign no lists
+		p.printWarning("%s", err)
+	}
+	return nil
+}
+
+// addRevoked plans a list with the certificates of --revoke.
+func (p *certPlan) addRevoked() error {
+	if err := p.loadAuthority(); err != nil {
+		return err
+	}
+	revoked, err := p.revokedBefore()
+	if err != nil {
+		return err
+	}
+	for _, file := range p.revoke {
+		certs, err := tlsfiles.ReadCertificates(file)
+		if err != nil {
+			return err
+		}
+		if !pki.Issued(p.authority.Cert, certs[0]) {
+			return fmt.Errorf("%s was not signed by %s: pass its issuer's directory as --ca", file, p.caPath("ca.crt"))
+		}
+		revoked = append(revoked, certs[0])
+	}
+	if err := p.addList(revoked); err != nil {
+		return err
+	}
+	p.output.WriteString("next: copy the list to each member's --client-crl-file and --peer-crl-file; no restart is needed\n")
+	return nil
+}
+
+// addList plans DIR's list of revoked certificates, in which each serial number occurs once.
+func (p *certPlan) addList(revoked []*x509.Certificate) error {
+	path, seen := p.path(revokedList), map[string]bool{}
+	revoked = slices.DeleteFunc(revoked, func(c *x509.Certificate) (repeated bool) {
+		repeated, seen[c.SerialNumber.String()] = seen[c.SerialNumber.String()], true
+		return repeated
+	})
+	list, err := p.authority.Revoke(revoked, p.now, caYears*oneYear)
+	if err != nil {
+		return fmt.Errorf("the CA cannot sign %s (%w): revocation needs a CA with the key usage cRLSign and a key identifier", path, err)
+	}
+	p.files = append(p.files, pki.File{Path: path, Content: list, Mode: 0o644})
+	fmt.Fprintf(&p.output, "created %s: %d revoked\n", path, len(revoked))
+	return nil
+}
+
+// revokedBefore returns the certificates on the lists of DIR and of the CA's directory, with their
+// serial numbers only: the next list needs no more.
+func (p *certPlan) revokedBefore() (certs []*x509.Certificate, err error) {
+	for _, path := range []string{p.path(revokedList), p.caPath(revokedList)} {
+		if !fileExists(path) {
+			continue
+		}
+		list, err := tlsfiles.ReadRevocations(path)
+		if err != nil {
+			return nil, err
+		}
+		for _, serial := range list.Serials() {
+			certs = append(certs, &x509.Certificate{SerialNumber: serial})
+		}
+	}
+	return certs, nil
+}

@@ -1,0 +1,132 @@
+package pki
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// File is the content to write to a path.
+type File struct {
+	Path    string
+	Content []byte
+	Mode    os.FileMode // applies only if the file is new
+}
+
+// staged is a file whose content is complete under a temporary name.
+type staged struct {
+	path, temporary string
+	backup          string // a temporary copy of the previous file; empty if the file is new
+}
+
+// WriteAll replaces all the files, in their order, or after an error none of them. An existing file
+// keeps its owner, group and mode. A symbolic link stays, and its target is replaced.
+func WriteAll(files []File) error {
+	all := make([]staged, len(files))
+	defer func() {
+		for _, s := range all { // a removal fails, without harm, after the rename
+			_, _ = os.Remove(s.temporary), os.Remove(s.backup)
+		}
+	}()
+	for i, f := range files {
+		if err := all[i].prepare(f); err != nil {
+			return fmt.Errorf("cannot write %s, so no file was changed: %w", f.Path, err)
+		}
+		if same := slices.IndexFunc(all[:i], func(s staged) bool { return SamePath(s.path, f.Path) }); same >= 0 {
+			return fmt.Errorf("%s and %s are the same file, but need different contents: replace the link with a copy", files[same].Path, f.Path)
+		}
+	}
+	return commit(all)
+}
+
+func (s *staged) prepare(f File) (err error) {
+	if _, err = os.Lstat(f.Path); errors.Is(err, fs.ErrNotExist) {
+		s.path = f.Path
+		s.temporary, err = writeTemporary(f.Path, f.Content, f.Mode, nil)
+		return err
+	}
+	if s.path, err = filepath.EvalSymlinks(f.Path); err != nil {
+		return err
+	}
+	info, err := os.Stat(s.path)
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return errors.New("it is not a regular file")
+	}
+	previous, err := os.ReadFile(s.path)
+	if err != nil {
+		return err
+	}
+	if s.backup, err = writeTemporary(s.path, previous, info.Mode(), info); err == nil {
+		s.temporary, err = writeTemporary(s.path, f.Content, info.Mode(), info)
+	}
+	return err
+}
+
+// commit renames the staged files. A rename can still fail, for example onto a mount point; commit
+// then restores the files that it has replaced.
+func commit(all []staged) error {
+	for i, s := range all {
+		err := os.Rename(s.temporary, s.path)
+		if err == nil {
+			continue
+		}
+		var undo error
+		for _, done := range all[:i] {
+			if done.backup == "" {
+				undo = errors.Join(undo, os.Remove(done.path))
+			} else {
+				undo = errors.Join(undo, os.Rename(done.backup, done.path))
+			}
+		}
+		if undo != nil {
+			return fmt.Errorf("cannot replace %s (%w), or restore the other files (%w): remove the cause, and repeat the command", s.path, err, undo)
+		}
+		return fmt.Errorf("cannot replace %s, so no file was changed: %w", s.path, err)
+	}
+	return nil
+}
+
+// SamePath reports whether two paths lead to the same directory entry. Hard links are different
+// entries, because a rename separates them.
+func SamePath(a, b string) bool {
+	a, errA := filepath.EvalSymlinks(a)
+	b, errB := filepath.EvalSymlinks(b)
+	if errA != nil || errB != nil || filepath.Base(a) != filepath.Base(b) {
+		return false
+	}
+	dirA, errA := os.Stat(filepath.Dir(a))
+	dirB, errB := os.Stat(filepath.Dir(b))
+	return errA == nil && errB == nil && os.SameFile(dirA, dirB)
+}
+
+// Replace writes a file under a temporary name and renames it to path.
+func Replace(path string, content []byte, mode os.FileMode) error {
+	temporary, err := writeTemporary(path, content, mode, nil)
+	defer os.Remove(temporary) // fails, without harm, once it was renamed
+	if err == nil {
+		err = os.Rename(temporary, path)
+	}
+	if err != nil {
+		return fmt.Errorf("pki: write %s: %w", path, err)
+	}
+	return nil
+}
+
+// writeTemporary writes a file beside path, with the owner of ownerOf unless that is nil. The caller
+// removes the file, also after an error.
+func writeTemporary(path string, content []byte, mode os.FileMode, ownerOf fs.FileInfo) (name string, err error) {
+	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
+	if err != nil {
+		return "", err
+	}
+	if _, err = f.Write(content); err == nil && ownerOf != nil {
+		err = copyOwner(f, ownerOf)
+	}
+	return f.Name(), errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
+}

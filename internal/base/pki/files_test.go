@@ -1,0 +1,46 @@
+package pki
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A rename that fails after others have succeeded leaves the old files, and no new file.
+func TestFailedRenameIsUndone(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := WriteAll([]File{{"first", []byte("old"), 0o600}, {"last", []byte("old"), 0o600}}); err != nil {
+		t.Fatal(err)
+	}
+	all := make([]staged, 3)
+	for i, name := range []string{"first", "added", "last"} {
+		if err := all[i].prepare(File{name, []byte("new"), 0o600}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.Remove(all[2].temporary); err != nil {
+		t.Fatal(err)
+	}
+	if err := commit(all); err == nil || !strings.Contains(err.Error(), "no file was changed") {
+		t.Errorf("commit: %v", err)
+	}
+	for name, want := range map[string]string{"first": "old", "added": "", "last": "old"} {
+		if got, _ := os.ReadFile(name); string(got) != want {
+			t.Errorf("%s has %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestWriteAllLeavesNoTemporaryFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, second := range []string{"b", "b", "missing/b"} {
+		if err := WriteAll([]File{{"a", nil, 0o600}, {second, nil, 0o600}}); (err == nil) != (second == "b") {
+			t.Errorf("%s: %v", second, err)
+		}
+		if names, _ := filepath.Glob("*"); !slices.Equal(names, []string{"a", "b"}) {
+			t.Errorf("after %s, the directory has %v", second, names)
+		}
+	}
+}
