@@ -25,6 +25,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -207,6 +208,23 @@ func post(t testing.TB, h http.Handler, path string, body io.Reader) (int, strin
 	defer cancel()
 	h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodPost, path, body))
 	return w.Code, w.Body.String()
+}
+
+// A refusal keeps its status, also if the stream ends before its handler has read the request.
+func TestRefusedStreams(t *testing.T) {
+	for code, want := range map[codes.Code]int{codes.InvalidArgument: 400, codes.Unauthenticated: 401, codes.PermissionDenied: 403} {
+		conn := newConn(&echo{})
+		pb.RegisterLeaseServer(conn, pb.UnimplementedLeaseServer{})
+		v3electionpb.RegisterElectionServer(conn, v3electionpb.UnimplementedElectionServer{})
+		conn.Stream = func(any, grpc.ServerStream, *grpc.StreamServerInfo, grpc.StreamHandler) error {
+			return status.Error(code, "refused")
+		}
+		for _, path := range []string{"/v3/maintenance/snapshot", "/v3/election/observe", "/v3/watch", "/v3/lease/keepalive"} {
+			if got, body := post(t, New(conn), path, strings.NewReader("{}")); got != want || !strings.Contains(body, "refused") {
+				t.Errorf("%s, %v: %d %s, want %d", path, code, got, body, want)
+			}
+		}
+	}
 }
 
 // nested returns a transaction with so many others in it.

@@ -32,7 +32,7 @@ func (c *Conn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method stri
 			p.err = statusOf(err)
 		}
 	}()
-	return &clientEnd{pipe: p}, nil
+	return &clientEnd{pipe: p, oneRequest: !m.desc.ClientStreams}, nil
 }
 
 // pipe connects a client's and a server's end of a stream. Each direction holds
@@ -57,7 +57,8 @@ func (p *pipe) start() { p.startOnce.Do(func() { close(p.started) }) }
 // another receive.
 type clientEnd struct {
 	*pipe
-	closed bool // CloseSend was called
+	oneRequest bool // only the server streams
+	closed     bool // CloseSend was called
 }
 
 // Header waits for the server's first header or message.
@@ -87,7 +88,8 @@ func (c *clientEnd) CloseSend() error {
 // Context implements grpc.ClientStream.
 func (c *clientEnd) Context() context.Context { return c.client }
 
-// SendMsg returns io.EOF once the stream has ended, as grpc-go does.
+// SendMsg returns io.EOF once the stream has ended, as grpc-go does, except for a call with one request. Generated
+// code would return that io.EOF as the call's error, instead of the refusal that RecvMsg has.
 func (c *clientEnd) SendMsg(m any) error {
 	message := proto.Clone(m.(proto.Message))
 	if err := c.conn.checkSize(message); err != nil {
@@ -98,6 +100,9 @@ func (c *clientEnd) SendMsg(m any) error {
 	case c.requests <- message:
 		return nil
 	case <-c.ended:
+		if c.oneRequest {
+			return nil
+		}
 		return io.EOF
 	case <-c.client.Done():
 		return statusOf(c.client.Err())
