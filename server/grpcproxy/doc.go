@@ -87,5 +87,7 @@
 //     overlap.
 //   - A shared watch that started at an old revision isn't merged with another watch of the same
 //     keys after it has caught up, so the member has one extra watch.
-//   - Leasing uses etcd's client library, which requires a cluster without authentication.
+//   - Leasing uses etcd's client library, which requires a cluster without authentication. The
+//     proxy polls the cluster, and serves no owned key from memory once authentication is enabled.
+//     The library then retries without a pause, and writes hang once its lease has expired.
 package grpcproxy

@@ -3,6 +3,8 @@ package grpcproxy
 import (
 	"context"
 	"errors"
+	"sync/atomic"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -19,7 +21,12 @@ import (
 type leased struct {
 	keys // the layer below, for requests that package leasing doesn't support
 	kv   clientv3.KV
+	// authOn is the cluster's last known state; see followAuth.
+	authOn atomic.Bool
 }
+
+// authPoll is how often a leasing proxy asks whether authentication is enabled.
+const authPoll = 2 * time.Second
 
 // newLeased returns the layer and a function that closes it.
 func newLeased(inner *clientv3.Client, below keys, prefix string) (*leased, func(), error) {
@@ -27,12 +34,40 @@ func newLeased(inner *clientv3.Client, below keys, prefix string) (*leased, func
 	if err != nil {
 		return nil, nil, err
 	}
-	return &leased{below, kv}, end, nil
+	return &leased{keys: below, kv: kv}, end, nil
 }
 
-// Range bypasses leasing if the caller has a token, because only the members know the caller's permissions.
+// followAuth keeps authOn current until ctx ends. An owned key never expires, so nothing else would notice that
+// authentication was enabled through a member or another proxy. While no member responds, the last state holds, until
+// the proxy's lease expires and takes the owned keys with it.
+func (l *leased) followAuth(ctx context.Context, members pb.AuthClient, enabled func()) {
+	for {
+		asking, cancel := context.WithTimeout(ctx, entryAge)
+		resp, err := members.AuthStatus(asking, &pb.AuthStatusRequest{})
+		cancel()
+		switch {
+		case resp.GetEnabled() || isDenied(err):
+			if !l.authOn.Swap(true) {
+				enabled()
+			}
+		case err == nil:
+			l.authOn.Store(false)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(authPoll):
+		}
+	}
+}
+
+// needsMember reports whether the response depends on the caller's permissions, which only the members know.
+func (l *leased) needsMember(ctx context.Context) bool {
+	return l.authOn.Load() || callerOf(ctx).token != ""
+}
+
 func (l *leased) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	if callerOf(ctx).token != "" {
+	if l.needsMember(ctx) {
 		return l.keys.Range(ctx, r)
 	}
 	if len(r.Key) == 0 {
@@ -59,12 +94,27 @@ func (l *leased) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb
 }
 
 func (l *leased) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+	needsMember := l.needsMember(ctx)
+	if needsMember && readsOnly(r) {
+		return l.keys.Txn(ctx, r)
+	}
 	op, err := txnOp(r)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := l.kv.Do(ctx, op)
-	return (*pb.TxnResponse)(resp.Txn()), fromClient(err)
+	if !needsMember {
+		resp, err := l.kv.Do(ctx, op)
+		return (*pb.TxnResponse)(resp.Txn()), fromClient(err)
+	}
+	// A write must revoke other proxies' ownership, so it can't bypass package leasing. That package responds from
+	// memory if the chosen branch only reads, but never evaluates a nested transaction.
+	outer, err := l.kv.Txn(ctx).Then(op).Commit()
+	if err != nil {
+		return nil, fromClient(err)
+	}
+	resp := outer.Responses[0].GetResponseTxn()
+	resp.Header = outer.Header
+	return resp, nil
 }
 
 // fromClient converts an error of the client library to a gRPC status error.

@@ -142,9 +142,16 @@ func (p *Proxy) layers() (top, uncached keys, err error) {
 			return nil, nil, fmt.Errorf("leasing: %w", err)
 		}
 		k, p.leased = l, end
+		p.work.Go(func() { l.followAuth(p.ctx, pb.NewAuthClient(p.client.ActiveConnection()), p.authEnabled) })
 	}
 	top = &cached{keys: k, cache: p.cache, metrics: p.metrics, latest: minimum}
 	return top, uncached, nil
+}
+
+// authEnabled is called when leasing finds authentication enabled. The cache may hold recent copies of owned keys.
+func (p *Proxy) authEnabled() {
+	p.cache.clear(0)
+	p.config.Log.Warn("authentication is enabled, which leasing doesn't support; restart the proxy without --experimental-leasing-prefix")
 }
 
 // waitForRevision waits for a first linearizable read, whose revision becomes the lower bound for ordered reads.
