@@ -56,6 +56,9 @@ func explainYAML(text string, err error) error {
 	return fmt.Errorf("line %d: %s: %q", at+1, message, shown(lines[at]))
 }
 
+// mayHavePassword also matches the discovery user, which can be written as USER:PASSWORD.
+var mayHavePassword = regexp.MustCompile(`(?i)passw|username|discovery.user`)
+
 var numbered = regexp.MustCompile(`^line (\d+): `)
 
 // blamedLine returns the index of the line that the parser's message is about, and the
@@ -90,7 +93,11 @@ var openQuote = regexp.MustCompile(`:\s+("[^"]*|'[^']*)$`)
 // shown returns a line for a message, without its value if that may be a password.
 func shown(line string) string {
 	line = strings.TrimSpace(line)
-	if i := strings.IndexAny(line, ":="); i >= 0 && strings.Contains(strings.ToLower(line), "passw") {
+	separators := ":="
+	if strings.HasPrefix(line, "--") {
+		separators += " "
+	}
+	if i := strings.IndexAny(line, separators); i >= 0 && mayHavePassword.MatchString(line) {
 		return line[:i+1] + "…"
 	}
 	return line

@@ -72,6 +72,8 @@ func TestFileErrorsNameCauseAndLine(t *testing.T) {
 		"name: a\nname: b":                       `line 2: key "name" already set in map`,
 		"data-dir: x\nname: @a":                  "line 2: the value must be quoted",
 		"name: a: b":                             "line 1: the value must be quoted",
+		"username: root: p":                      `a colon and a space: "username:…"`,
+		"--discovery-password p":                 `"key: value": "--discovery-password …"`,
 		"name：a":                                 `line 1: write the colon as ":"`,
 		"\"discovery-password\": p: q":           "line 1: mapping values are not allowed in this context: \"\\\"discovery-password\\\":…\"",
 		"\xff\xfen\x00a":                         "an odd number of bytes: save it as UTF-8",

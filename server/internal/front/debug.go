@@ -41,7 +41,7 @@ func (f *Front) serveVars(w http.ResponseWriter, r *http.Request) {
 		Descriptors uint64           `json:"file_descriptor_limit"`
 		Memory      runtime.MemStats `json:"memstats"`
 		Raft        raftVars         `json:"raft.status"`
-	}{os.Args, limit, memory, newRaftVars(f.member.Status().Raft)}, "", "")
+	}{profiling.WithoutSecrets(os.Args), limit, memory, newRaftVars(f.member.Status().Raft)}, "", "")
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

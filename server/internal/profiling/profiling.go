@@ -37,7 +37,9 @@ func Handle(mux *http.ServeMux) {
 		})
 	}
 	handle("", serveNamed)
-	handle("cmdline", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Join(os.Args, "\x00")) })
+	handle("cmdline", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, strings.Join(WithoutSecrets(os.Args), "\x00"))
+	})
 	handle("symbol", serveSymbols)
 	handle("profile", recorder{"profile", 30 * time.Second, pprof.StartCPUProfile, pprof.StopCPUProfile}.serve)
 	handle("trace", recorder{"trace", time.Second, trace.Start, trace.Stop}.serve)
