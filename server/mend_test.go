@@ -41,6 +41,9 @@ func TestDamagedMemberTakesSnapshot(t *testing.T) {
 	if !strings.Contains(logs.String(), "installed a snapshot to repair") {
 		t.Error("the log was mended without a snapshot")
 	}
+	if !strings.Contains(logs.String(), `certificate="" snapshot-index=`) {
+		t.Error("the read of the snapshot was not logged")
+	}
 	copied := func() raft.Index { return c.members[2].member.StateHashes().Copied }
 	if copied() == 0 {
 		t.Error("its state would count beside that of the member which it comes from")
@@ -80,6 +83,9 @@ func TestDamagedMembersMendEachOther(t *testing.T) {
 	}
 	if mended := strings.Count(logs.String(), "WAL repair complete"); mended != 3 {
 		t.Errorf("%d logs were mended", mended)
+	}
+	if reads := strings.Count(logs.String(), `"served a repair read" remote-addr=127.0.0.1:`); reads < 3 {
+		t.Errorf("%d repair reads were logged", reads)
 	}
 	for i := range c.members {
 		voters := 0

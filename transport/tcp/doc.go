@@ -93,7 +93,7 @@
 //     behind it (head-of-line blocking). The request size limit bounds the delay.
 //   - With http URLs, connections are neither encrypted nor authenticated: any
 //     program that can reach the peer port and knows the cluster ID can take part,
-//     as with etcd. Use https with client certificates.
+//     and so read and change all data, as with etcd. Use https with client certificates.
 //
 // # Sources
 //

@@ -6,7 +6,9 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
@@ -20,7 +22,8 @@ func newAuth() *cobra.Command {
 		Short: "Enable or disable authentication",
 		Long: `While authentication is enabled, every client must log in, and can use only the keys that
 its roles permit. Create the user root, and the users of running applications, first.
-"holdfast auth enable" gives the user root the role root if the user lacks that role.`,
+"holdfast auth enable" gives the user root the role root if the user lacks that role.
+It warns if a peer port verifies no certificate, because such a port bypasses the login.`,
 		Example: `  holdfast user add root
   holdfast auth enable
   holdfast auth status --user root`,
@@ -32,6 +35,10 @@ its roles permit. Create the user root, and the users of running applications, f
 }
 
 func enableAuth(ctx context.Context, c call) error {
+	var members []*pb.Member // listed first, because the list needs a login afterwards
+	if list, err := c.MemberList(ctx, clientv3.WithSerializable()); err == nil {
+		members = list.Members
+	}
 	resp, err := c.AuthEnable(ctx)
 	if errors.Is(err, rpctypes.ErrRootRoleNotExist) { // scripts for etcdctl rely on this step
 		if _, err := c.RoleAdd(ctx, root); err != nil && !errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
@@ -43,7 +50,11 @@ func enableAuth(ctx context.Context, c call) error {
 		fmt.Fprintln(c.cmd.ErrOrStderr(), "The user root lacked the role root, which authentication requires. The role is now granted.")
 		resp, err = c.AuthEnable(ctx)
 	}
-	return c.report(resp, err, "Authentication Enabled")
+	if err := c.report(resp, err, "Authentication Enabled"); err != nil {
+		return err
+	}
+	c.warnOpenPeerPorts(ctx, members)
+	return nil
 }
 
 func disableAuth(ctx context.Context, c call) error {

@@ -4,6 +4,7 @@ package access
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 
@@ -24,6 +25,9 @@ type call struct {
 	cmd  *cobra.Command
 	args []string
 	out  *cli.Printer
+
+	flags  *conn.ClientFlags
+	secure *tls.Config
 }
 
 // subcommand describes a client command.
@@ -52,7 +56,7 @@ func (s subcommand) addTo(parent *cobra.Command) *cobra.Command {
 			return err
 		}
 		return f.WithConfig(cmd.Context(), config, func(ctx context.Context, c *clientv3.Client) error {
-			return explain(s.run(ctx, call{c, cmd, args, out}))
+			return explain(s.run(ctx, call{c, cmd, args, out, &f, config.TLS}))
 		})
 	})
 	parent.AddCommand(cmd)

@@ -50,6 +50,7 @@ func (d *doctor) surveyCluster(ctx context.Context, config clientv3.Config) {
 	case err != nil:
 		d.add(levelProblem, "cluster", err.Error(), "start the members, or correct --endpoints and the certificates")
 	}
+	d.checkPeerAccess(ctx, s)
 }
 
 func (d *doctor) checkCluster(ctx context.Context) {

@@ -53,6 +53,8 @@ type memberStatus struct {
 	problem    error // why the endpoint doesn't serve
 	readErr    error // why a linearizable read failed although the member has a leader
 	denied     error // why the endpoint refused this user
+
+	openPeerURLs []string // from the report
 }
 
 // notice is a condition that doesn't make status fail.
@@ -136,6 +138,7 @@ func (r *memberStatus) addReport(report *reason.Report) {
 		return // a load balancer chose two members
 	}
 	r.reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
+	r.openPeerURLs = report.OpenPeerURLs
 	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
 	if r.ID != "" {
 		r.Lineage = cmp.Or(r.Lineage, report.Lineage) // a proxy may drop the header

@@ -27,6 +27,9 @@ type Report struct {
 	Alarms        []Alarm     `json:"alarms,omitempty"`
 	SetAsideBytes int64       `json:"set_aside_bytes,omitempty"`
 	Links         []Link      `json:"links,omitempty"`
+
+	// OpenPeerURLs are the member's listen URLs that [OpenPeerURLs] selects, whether or not authentication is enabled.
+	OpenPeerURLs []string `json:"open_peer_urls,omitempty"`
 }
 
 // Link is a member's view of its connection with one peer.

@@ -160,7 +160,7 @@ var rules = map[string]rule{
 	// Operators' commands.
 	"ctl": {[]string{"ctl/internal/...", "internal/base/logpipe", "internal/cli/...", cobra},
 		"only assembles the command tree"},
-	"ctl/internal/access": {[]string{"internal/cli/...", cobra, etcdAPI, etcdClient, xterm},
+	"ctl/internal/access": {[]string{"internal/cli/...", "internal/member/reason", cobra, etcdAPI, etcdClient, xterm},
 		"is a client of any etcd server"},
 	"ctl/internal/admin": {[]string{"ctl/internal/advice", "ctl/internal/serve", "server", "server/api", "server/options", "wal", "internal/base/pki",
 		"internal/base/platform", "internal/base/tlsfiles", "internal/cli/...", "internal/disk", "internal/member/capacity", "internal/member/reason", "internal/member/setaside", cobra,

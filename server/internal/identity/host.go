@@ -56,8 +56,10 @@ func (h host) Listen(w recovery.Waiting) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	handler := &peerhttp.Waiting{Member: w}
-	server := http.Server{Handler: handler, ErrorLog: logging.ForHTTP(h.Logger), ReadTimeout: h.f.Settings.HandshakeTimeout()}
+	handler := &peerhttp.Waiting{Member: w, Reads: peerhttp.ReadLog{Log: h.Logger}}
+	server := http.Server{
+		Handler: handler, ErrorLog: logging.ForHTTP(h.Logger), ReadTimeout: h.f.Settings.HandshakeTimeout(), ConnContext: peerhttp.WithConn,
+	}
 	var serving sync.WaitGroup
 	requests := portmux.NewHandoff()
 	serving.Go(func() { _ = server.Serve(requests) }) // returns after Close, and closes requests

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/token"
@@ -15,6 +16,9 @@ import (
 type authState struct {
 	view   atomic.Pointer[auth.View]
 	tokens token.Keeper
+
+	openPeerURLs []string      // see reason.OpenPeerURLs
+	warnedOf     atomic.Uint64 // the view's EnabledAt at the last warning of openPeerURLs
 }
 
 // defaultTokenTTL is the lifetime of an authentication token if --auth-token-ttl is 0. The value is etcd's
@@ -34,5 +38,24 @@ func openAuth(set *settings.Settings, log *slog.Logger) (*authState, error) {
 	for _, w := range warnings {
 		log.Warn(w)
 	}
-	return &authState{tokens: keeper}, nil
+	verifies := set.PeerTLS.TrustedCAFile != "" || set.PeerTLS.ClientCertAuth
+	return &authState{tokens: keeper, openPeerURLs: reason.OpenPeerURLs(settings.URLStrings(set.ListenPeer), verifies)}, nil
+}
+
+// authChanged implements replica.Config.AuthChanged.
+func (m *Member) authChanged(view *auth.View) {
+	m.auth.view.Store(view)
+	m.warnOpenPeerPort()
+}
+
+// warnOpenPeerPort warns once per start, and again whenever authentication is enabled. A member that doesn't serve yet
+// stays silent, because it may be replaying a time at which authentication was enabled.
+func (m *Member) warnOpenPeerPort() {
+	if !m.monitor.serving.Load() || len(m.auth.openPeerURLs) == 0 {
+		return
+	}
+	if view := m.Auth(); view.Enabled() && m.auth.warnedOf.Swap(view.EnabledAt()) != view.EnabledAt() {
+		m.log.Warn("authentication is enabled, but the peer port verifies no certificate",
+			"listen-peer-urls", m.auth.openPeerURLs, "reason", reason.OpenPeerRisk, "action", reason.OpenPeerNext)
+	}
 }

@@ -28,6 +28,7 @@ func (m *Member) Report() reason.Report {
 		Term: uint64(st.Raft.Term), Index: uint64(st.Raft.Commit), Applied: st.Applied, Revision: st.Revision, Bytes: st.Bytes,
 		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st)),
 	}
+	report.OpenPeerURLs = m.auth.openPeerURLs
 	// Don't use AllAlarms: it converts alarms to etcd's kinds, which turns state.AlarmConflict into CORRUPT.
 	alarms := st.Alarms
 	if own := (state.Alarm{Member: st.Member, Kind: state.AlarmNoSpace}); st.DiskFull && !slices.Contains(alarms, own) {

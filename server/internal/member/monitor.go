@@ -147,7 +147,10 @@ func (m *Member) responded(url string, roster recovery.Roster, failure error) {
 
 // MarkServing tells the recovery monitor that this member is serving clients. It must be called before the first
 // client is accepted.
-func (m *Member) MarkServing() { m.monitor.serving.Store(true) }
+func (m *Member) MarkServing() {
+	m.monitor.serving.Store(true)
+	m.warnOpenPeerPort()
+}
 
 // Trusts reports whether the peer's log is known to belong to the same cluster history as this member's log,
 // rather than to another cluster with the same IDs.

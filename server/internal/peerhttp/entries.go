@@ -31,7 +31,7 @@ type Intact interface {
 }
 
 // serveIntact handles requests for entriesPath and snapshotPath. It rejects requests from other clusters.
-func serveIntact(w http.ResponseWriter, r *http.Request, cluster uint64, from Intact) {
+func serveIntact(w http.ResponseWriter, r *http.Request, cluster uint64, from Intact, reads *ReadLog) {
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
 		http.Error(w, "Method Not Allowed", http.StatusMethodNotAllowed)
@@ -47,7 +47,7 @@ func serveIntact(w http.ResponseWriter, r *http.Request, cluster uint64, from In
 		return
 	}
 	if r.URL.Path == snapshotPath {
-		serveSnapshot(w, wanted, from)
+		serveSnapshot(w, r, wanted, from, reads)
 		return
 	}
 	entries, err := from.Copies(r.Context(), wanted)
@@ -55,6 +55,7 @@ func serveIntact(w http.ResponseWriter, r *http.Request, cluster uint64, from In
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
+	reads.record(r, "first-index", uint64(wanted.First), "entries", len(entries))
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(entries) // fails only if the peer has disconnected
 }

@@ -23,6 +23,7 @@ type Server struct {
 	conns  *portmux.Handoff
 	server *http.Server
 	open   atomic.Int64
+	reads  ReadLog
 }
 
 // connectionsMax limits the number of concurrent connections. Members need few: each peer keeps one connection for its
@@ -55,19 +56,19 @@ type Viewer interface {
 // NewServer returns a server that handles the connections passed to ServeConn.
 func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *Client) *Server {
 	h := &handler{set: set, member: member, peers: peers, log: log}
+	p := &Server{conns: portmux.NewHandoff(), reads: ReadLog{Log: log}}
 	mux := http.NewServeMux()
 	mux.HandleFunc(membersPath, h.serveMembers)
 	mux.HandleFunc(readmitPath, h.serveReadmit)
 	for _, path := range []string{entriesPath, snapshotPath} {
-		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { serveIntact(w, r, set.Cluster, member) })
+		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { serveIntact(w, r, set.Cluster, member, &p.reads) })
 	}
 	mux.HandleFunc(statesPath, h.serveStates)
 	mux.HandleFunc(memoryPath, h.serveMemory)
 	mux.HandleFunc("/version", etcdhttp.Version)
 	mux.HandleFunc(hashKVPath, h.serveHashKV)
-	p := &Server{conns: portmux.NewHandoff()}
 	p.server = &http.Server{
-		Handler: keepOnlyPolls(mux), ErrorLog: logging.ForHTTP(log), MaxHeaderBytes: 16 << 10,
+		Handler: keepOnlyPolls(mux), ErrorLog: logging.ForHTTP(log), MaxHeaderBytes: 16 << 10, ConnContext: WithConn,
 		ReadTimeout: set.HandshakeTimeout(), WriteTimeout: set.HandshakeTimeout(),
 		ConnState: func(_ net.Conn, state http.ConnState) {
 			if state == http.StateClosed {
@@ -106,6 +107,7 @@ func (p *Server) Serve() { _ = p.server.Serve(p.conns) }
 func (p *Server) Close() {
 	p.server.Close()
 	p.conns.Close()
+	p.reads.Flush()
 }
 
 // handler implements the Server's HTTP endpoints.

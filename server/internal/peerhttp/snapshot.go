@@ -22,7 +22,7 @@ const snapshotHeader = "X-Holdfast-Snapshot"
 
 var errNoSnapshot = errors.New("this member has no snapshot that covers these entries")
 
-func serveSnapshot(w http.ResponseWriter, wanted wal.Wanted, from Intact) {
+func serveSnapshot(w http.ResponseWriter, r *http.Request, wanted wal.Wanted, from Intact, reads *ReadLog) {
 	file, err := from.NewestSnapshot()
 	if err == nil && file.Meta().Last.Index < wanted.Last {
 		err = errors.Join(errNoSnapshot, file.Close())
@@ -34,6 +34,7 @@ func serveSnapshot(w http.ResponseWriter, wanted wal.Wanted, from Intact) {
 	defer file.Close()
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the file may be large; the receiver aborts a stalled transfer
 	last := file.Meta().Last
+	reads.record(r, "snapshot-index", uint64(last.Index), "bytes", file.Size())
 	w.Header().Set(snapshotHeader, fmt.Sprintf("%d %d %d %d", last.Term, last.Index, file.Size(), file.Digest()))
 	_, _ = io.Copy(w, io.NewSectionReader(file, 0, file.Size())) // after an error, the receiver detects the truncated body
 }

@@ -15,6 +15,7 @@ import (
 // Waiting serves the peer URLs of a member that cannot start until its peers repair or readmit it.
 type Waiting struct {
 	Member recovery.Waiting
+	Reads  ReadLog
 
 	mu     sync.Mutex // serializes reads of the damaged disk
 	closed bool
@@ -24,7 +25,7 @@ type Waiting struct {
 func (h *Waiting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch hasData := h.Member.Intact != nil; {
 	case hasData && (r.URL.Path == entriesPath || r.URL.Path == snapshotPath):
-		serveIntact(w, r, h.Member.Response.Cluster, h)
+		serveIntact(w, r, h.Member.Response.Cluster, h, &h.Reads)
 	case hasData && r.URL.Path == membersPath:
 		setRosterHeaders(w.Header(), h.Member.Response.Roster)
 		http.Error(w, recovery.ErrHasData.Error(), http.StatusConflict)
@@ -61,4 +62,5 @@ func (h *Waiting) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closed = true
+	h.Reads.Flush()
 }

@@ -1,0 +1,56 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+// warnOpenPeerPorts names the members whose peer ports bypass authentication.
+func (c call) warnOpenPeerPorts(ctx context.Context, members []*pb.Member) {
+	endpoints := c.Endpoints() // this machine may be unable to reach the advertised URLs
+	for _, m := range members {
+		endpoints = append(endpoints, m.ClientURLs...)
+	}
+	reports := make([]*reason.Report, len(endpoints))
+	var fetching sync.WaitGroup
+	for i, endpoint := range endpoints {
+		fetching.Go(func() { reports[i] = c.flags.FetchReport(ctx, c.secure, endpoint) })
+	}
+	fetching.Wait()
+	if open := openPeerPorts(members, reports); open != "" {
+		fmt.Fprintf(c.cmd.ErrOrStderr(), "Warning: no certificate is verified at the peer port of %s: %s.\nTo protect the port, %s.\n",
+			cli.Visible(open), reason.OpenPeerRisk, reason.OpenPeerNext)
+	}
+}
+
+// openPeerPorts lists the members that have open peer URLs. Only a member knows where it listens, and whether it
+// verifies certificates. Without the member's report, which is then nil, only a listed http URL is known to be open.
+func openPeerPorts(members []*pb.Member, reports []*reason.Report) string {
+	open := map[string][]string{} // by name
+	for _, m := range members {
+		if m.Name != "" { // the member has started
+			open[m.Name] = reason.OpenPeerURLs(m.PeerURLs, true)
+		}
+	}
+	for _, r := range reports {
+		if r != nil && len(r.OpenPeerURLs) > 0 {
+			open[r.Name] = r.OpenPeerURLs
+		}
+	}
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(open)) {
+		if urls := open[name]; len(urls) > 0 {
+			list = append(list, fmt.Sprintf("%s (%s)", name, strings.Join(urls, ", ")))
+		}
+	}
+	return strings.Join(list, ", ")
+}

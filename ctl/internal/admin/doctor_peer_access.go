@@ -1,0 +1,55 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+// checkPeerAccess warns of peer ports that bypass authentication. s is nil if no session could be opened.
+func (d *doctor) checkPeerAccess(ctx context.Context, s *conn.Session) {
+	var found []string
+	for i := range d.rows {
+		if open := d.openPeerURLs(&d.rows[i]); len(open) > 0 {
+			found = append(found, fmt.Sprintf("%s (%s)", d.rows[i].label(), strings.Join(open, ", ")))
+		}
+	}
+	if len(found) > 0 && d.authEnabled(ctx, s) {
+		d.add(levelWarning, "peer port", fmt.Sprintf("authentication is enabled, but no certificate is verified at the peer port of %s: %s",
+			strings.Join(found, ", "), reason.OpenPeerRisk), reason.OpenPeerNext)
+	}
+}
+
+// openPeerURLs prefers the member's report. For a member that is stopped or sends no such list, the settings on this
+// machine tell, or else the member's listed http URLs.
+func (d *doctor) openPeerURLs(r *memberStatus) []string {
+	open, peer := r.openPeerURLs, &d.config.PeerTLS
+	if len(open) == 0 && r.Name == d.config.Name {
+		open = reason.OpenPeerURLs(urlsOf(d.config.ListenPeerURLs), peer.TrustedCAFile != "" || peer.ClientCertAuth)
+	}
+	if len(open) == 0 {
+		open = reason.OpenPeerURLs(r.member.GetPeerURLs(), true)
+	}
+	return open
+}
+
+// authEnabled reports false if no member can tell.
+func (d *doctor) authEnabled(ctx context.Context, s *conn.Session) bool {
+	if slices.ContainsFunc(d.rows, func(r memberStatus) bool { return r.denied != nil }) {
+		return true
+	}
+	if s == nil || !slices.ContainsFunc(d.rows, func(r memberStatus) bool { return r.leader != "" }) {
+		return false // AuthStatus needs a quorum
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.flags.Timeout)
+	defer cancel()
+	status, err := s.AuthStatus(ctx)
+	return err == nil && status.Enabled || errors.Is(err, rpctypes.ErrUserEmpty) || errors.Is(err, rpctypes.ErrPermissionDenied)
+}
