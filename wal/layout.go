@@ -77,7 +77,7 @@ func readLayout(fs vfs.FS, dir string) (*layout, error) {
 		return nil, s.noSuperError(names, missing)
 	}
 	if s.super.maybeOutdated {
-		return nil, fmt.Errorf("%w: the newest version of %s may be among its unreadable blocks; %s", ErrAmnesiac, path.Join(dir, superName), checkDisk)
+		return nil, fmt.Errorf("%w: the newest version of %s may be among its unreadable or missing blocks; %s", ErrAmnesiac, path.Join(dir, superName), checkDisk)
 	}
 	return s, s.findSegments(names)
 }

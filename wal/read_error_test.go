@@ -70,6 +70,29 @@ func TestReadErrorHidesNoPromisedVote(t *testing.T) {
 	}
 }
 
+// One truncation can remove both copies of the newest version, and leave a copy of the previous version.
+func TestTruncatedSuperHidesNoPromisedVote(t *testing.T) {
+	d := unprovenLog(t)
+	for range 2 { // once in each pair of blocks
+		vote := raft.HardState{Term: d.acked.hard.Term + 1, Vote: 2}
+		must(t, d.promise(vote))
+		for size := int64(0); size < superBlocks*blockBytes; size += blockBytes / 2 {
+			o, fs := d.o, d.fs.Clone()
+			o.FS = fs
+			must(t, fs.Cut(testDir+"/"+superName, size))
+			l, rec, err := Open(o)
+			if errors.Is(err, ErrAmnesiac) && size < 2*blockBytes {
+				continue
+			}
+			must(t, err)
+			if rec.HardState.Term != vote.Term || rec.HardState.Vote != vote.Vote {
+				t.Errorf("super is truncated to %d bytes: recovered %+v, want %+v", size, rec.HardState, vote)
+			}
+			must(t, l.Close())
+		}
+	}
+}
+
 // A new log would recycle the segments.
 func TestUnreadableSegmentIsNoNewLog(t *testing.T) {
 	d := unprovenLog(t)

@@ -76,8 +76,8 @@ type superblock struct {
 	active   raft.ConfigAt
 	peers    []PeerMark
 
-	// maybeOutdated is set if both blocks that would hold the next version returned I/O errors, so a newer
-	// superblock may exist. The field is not stored on disk.
+	// maybeOutdated is set if both blocks that would hold the next version returned I/O errors or were cut off,
+	// so a newer superblock may exist. The field is not stored on disk.
 	maybeOutdated bool
 }
 

@@ -21,11 +21,12 @@ const (
 // the write.
 func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err error) {
 	var found [superBlocks]*superblock
-	var unreadable [2]int // counts of I/O errors in the even and the odd blocks
+	var unreadable [2]int // counts of the even and the odd blocks that fail to read, or were cut off
 	buf := make([]byte, blockBytes)
 	for block := range uint32(superBlocks) {
 		clear(buf) // a short read must not leave the previous block's bytes in buf
-		if _, err := f.ReadAt(buf, int64(block)*blockBytes); err != nil && err != io.EOF {
+		n, err := f.ReadAt(buf, int64(block)*blockBytes)
+		if err != nil && err != io.EOF {
 			bad = append(bad, block)
 			unreadable[block%2]++
 			continue
@@ -36,6 +37,9 @@ func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err e
 		}
 		if err != nil {
 			bad = append(bad, block) // the other copy may be intact
+			if n < blockBytes {
+				unreadable[block%2]++
+			}
 			continue
 		}
 		if found[block] = s; newest == nil || s.version > newest.version {
