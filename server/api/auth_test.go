@@ -9,6 +9,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,6 +23,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/server/token"
 )
@@ -112,6 +114,31 @@ func TestPasswordBounds(t *testing.T) {
 			t.Errorf("cost %d gives %d", cost, p.cost)
 		}
 	}
+}
+
+func TestLoginPassesAnotherConnectionsQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, began := newPasswords(bcrypt.MinCost), time.Now()
+		logIn := func(conn *budget.Conn) {
+			done, _ := p.takeSlot(peer.NewContext(t.Context(), &peer.Peer{LocalAddr: &budget.Addr{Conn: conn}}))
+			time.Sleep(time.Second)
+			done()
+		}
+		var flood sync.WaitGroup
+		busy := &budget.Conn{}
+		for range 20 * cap(p.slots) {
+			flood.Go(func() { logIn(busy) })
+		}
+		synctest.Wait()
+		logIn(&budget.Conn{})
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("a login of a second took %v beside the busy connection", took)
+		}
+		flood.Wait()
+		if took := time.Since(began); took > 21*time.Second {
+			t.Errorf("the busy connection took %v, so it didn't use all slots", took)
+		}
+	})
 }
 
 // TestCallerFromTokenOrCertificate: where a request's caller is found, and when

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 )
 
 // Bounds of passwords.
@@ -55,10 +56,15 @@ func newPasswords(cost int) *passwords {
 
 // takeSlot waits for a free bcrypt slot. If err is nil, the caller must call done.
 func (p *passwords) takeSlot(ctx context.Context) (done func(), err error) {
+	endTurn, err := budget.ConnOf(ctx).Hash(ctx, cap(p.slots))
+	if err != nil {
+		return nil, ToGRPC(err)
+	}
 	select {
 	case p.slots <- struct{}{}:
-		return func() { <-p.slots }, nil
+		return func() { <-p.slots; endTurn() }, nil
 	case <-ctx.Done():
+		endTurn()
 		return nil, ToGRPC(ctx.Err())
 	}
 }

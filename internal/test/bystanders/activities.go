@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 )
@@ -47,6 +49,7 @@ var activities = []activity{
 	{name: "watch-catch-up", unit: "events", prepare: addHistory, callers: 1, call: watchHistory, dial: slowLink},
 	{name: "users-and-roles", unit: "changes", callers: 100, call: changeUserAndRole, auth: true},
 	{name: "logins", unit: "logins", callers: 100, call: logIn, auth: true},
+	{name: "wrong-passwords", unit: "refusals", callers: 100, call: logInWrongly, auth: true},
 	{name: "compactions", unit: "puts", prepare: addPrefixes(8, 125_000), first: deleteAndCompact(8), callers: 32, call: put(256 << 10), long: true},
 	{name: "snapshots", unit: "puts", prepare: addHistory, callers: 8, call: put(16 << 10), replicated: true, snapshots: true},
 	{name: "backups", unit: "MiB", prepare: addHistory, callers: 4, call: backUp},
@@ -220,6 +223,15 @@ func changeUserAndRole(b *busyClient, caller int) error {
 }
 
 func logIn(b *busyClient, _ int) error { return b.count(b.Authenticate(b.ctx, b.Username, b.Password)) }
+
+// logInWrongly costs a bcrypt comparison each time, whereas a member caches a correct password.
+func logInWrongly(b *busyClient, _ int) error {
+	_, err := b.Authenticate(b.ctx, b.Username, "outdated")
+	if errors.Is(err, rpctypes.ErrAuthFailed) {
+		err = nil
+	}
+	return b.count(nil, err)
+}
 
 func backUp(b *busyClient, _ int) error {
 	stream, err := b.Snapshot(b.ctx)

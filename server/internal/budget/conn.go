@@ -24,8 +24,7 @@ type Conn struct {
 	// Writes is the connection's share of the member's writes.
 	Writes replica.Flow
 
-	scans     chan struct{} // a semaphore; see Scan
-	makeScans sync.Once
+	scans, hashes semaphore
 
 	accounts [lanes]account
 	watches  atomic.Int32           // open streams of Events
@@ -96,10 +95,29 @@ func (c *Conn) Scan(ctx context.Context) (done func(), err error) {
 	if c == nil {
 		return func() {}, nil
 	}
-	c.makeScans.Do(func() { c.scans = make(chan struct{}, max(runtime.GOMAXPROCS(0)-1, 1)) })
+	return c.scans.acquire(ctx, max(runtime.GOMAXPROCS(0)-1, 1))
+}
+
+// Hash waits until the connection may queue for one of the member's slots for hashing passwords. A connection queues for no
+// more slots than there are, so the connections take turns. The results are those of Scan.
+func (c *Conn) Hash(ctx context.Context, slots int) (done func(), err error) {
+	if c == nil {
+		return func() {}, nil
+	}
+	return c.hashes.acquire(ctx, slots)
+}
+
+// semaphore takes its size from the first call of acquire.
+type semaphore struct {
+	once sync.Once
+	held chan struct{}
+}
+
+func (s *semaphore) acquire(ctx context.Context, size int) (release func(), err error) {
+	s.once.Do(func() { s.held = make(chan struct{}, size) })
 	select {
-	case c.scans <- struct{}{}:
-		return func() { <-c.scans }, nil
+	case s.held <- struct{}{}:
+		return func() { <-s.held }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
