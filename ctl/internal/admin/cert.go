@@ -32,9 +32,9 @@ flag creates its certificates if DIR has none. A running member loads replaced f
 without a restart, so renew the certificates and then copy the files to the members.
 
 The command checks all results before it writes, and changes nothing after an error. It
-refuses a CA that expires before the new certificates. Unless --ca names the CA, it also
-refuses a renewal by a CA that didn't issue the old certificates, or that has a successor
-in DIR/next.
+refuses an expired CA, and warns if the CA's expiry shortens the new certificates' validity.
+Unless --ca names the CA, it also refuses a renewal by a CA that didn't issue the old
+certificates, or that has a successor in DIR/next.
 
 A member refuses peer connections from a host that is not listed in peer.crt. List the
 names and addresses of all members in --hosts, or create one set of files per member,

@@ -99,7 +99,7 @@ func (p *certPlan) copyAuthority() error {
 	return nil
 }
 
-// checkAuthorityDates refuses a CA that would end a new certificate's validity early.
+// checkAuthorityDates refuses a CA that is not valid, and ends the validity of new certificates with the CA's.
 func (p *certPlan) checkAuthorityDates() error {
 	for _, c := range p.authority.Chain() {
 		name := fmt.Sprintf("the CA %q in %s", c.Subject.CommonName, p.caPath("ca.crt"))
@@ -109,9 +109,8 @@ func (p *certPlan) checkAuthorityDates() error {
 		case p.now.Before(c.NotBefore):
 			return fmt.Errorf("%s is not valid before %s: check this machine's clock", name, p.date(c.NotBefore))
 		case left < p.valid:
-			// The margin leaves time to repeat the command.
-			return fmt.Errorf("%s expires on %s, before a new certificate would: rotate the CA (docs/tls.md), or shorten the validity with --valid-for %s",
-				name, p.date(c.NotAfter), max(left.Truncate(time.Hour)-time.Hour, (left/2).Truncate(time.Second), time.Second))
+			p.valid = left
+			p.printWarning("%s expires on %s, and new certificates expire with it: rotate the CA before then (docs/tls.md)", name, p.date(c.NotAfter))
 		}
 	}
 	return nil

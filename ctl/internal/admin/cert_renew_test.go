@@ -200,10 +200,8 @@ func TestCertRefusesBeforeItWrites(t *testing.T) {
 		prepare    func(ca foreign)
 	}{
 		{"tls --renew", "expired on", caValidFor(-time.Hour)},
-		{"tls --renew", "shorten the validity with --valid-for 98h", caValidFor(100 * time.Hour)},
-		{"app --ca tls --user app --years 6", "before a new certificate would", nil},
 		{"tls --renew", `"root" in`, func(ca foreign) {
-			root := foreign{}.sign(caTemplate("root", time.Hour), ecKey())
+			root := foreign{}.sign(caTemplate("root", -time.Hour), ecKey())
 			root.sign(caTemplate("etcd-ca", 5*oneYear), ca.key).save("tls/ca", root)
 		}},
 		{"tls --renew", "does not match", func(foreign) { saveCertificates("tls/ca.crt", other) }},
@@ -247,6 +245,16 @@ func TestCertRefusesBeforeItWrites(t *testing.T) {
 				t.Errorf("files were changed or reported:\n%s", out)
 			}
 		})
+	}
+}
+
+// A scheduled renewal must not fail during the CA's last year.
+func TestRenewalEndsWithItsCA(t *testing.T) {
+	ca := foreignDirectory(t)
+	foreign{}.sign(caTemplate("etcd-ca", 100*time.Hour), ca.key).save("tls/ca")
+	expectRun(t, "cert tls --renew", 0, "new certificates expire with it")
+	if got, want := leafIn("tls/peer.crt").NotAfter, leafIn("tls/ca.crt").NotAfter; !got.Equal(want) {
+		t.Errorf("the certificate expires at %v, and its CA at %v", got, want)
 	}
 }
 
