@@ -6,12 +6,14 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/internal/certwatch"
 	"github.com/holdfast-db/holdfast/server/internal/front"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/member"
@@ -161,7 +163,7 @@ func (s *Server) run() {
 	s.work.Go(s.upkeep.Run)
 	s.work.Go(func() { s.memory.Run(s.stopping) })
 	s.work.Go(func() { s.metrics.SampleRoundTrips(s.member, s.stopping) })
-	s.work.Go(func() { s.tls.Follow(s.stopping) })
+	s.work.Go(s.watchCertificates)
 	s.work.Go(s.becomeReady)
 	s.work.Go(func() { s.member.WatchStart(s.ready, s.stopping) })
 	s.work.Go(func() { s.member.AskPeers(s.memberClient().Members) })
@@ -169,6 +171,18 @@ func (s *Server) run() {
 	s.work.Go(s.followSnapshots)
 	s.work.Go(s.forgetWrongState)
 	go s.await()
+}
+
+func (s *Server) watchCertificates() {
+	dialed := func() (urls []string) {
+		for _, l := range s.member.Links() {
+			if l.Connected && strings.HasPrefix(l.URL, "https:") {
+				urls = append(urls, l.URL)
+			}
+		}
+		return urls
+	}
+	s.tls.Watcher.Run(certwatch.Peers{Dialed: dialed, Connect: s.peerClient().Connect}, s.stopping)
 }
 
 // becomeReady publishes this member's name and client URLs, and serves clients

@@ -113,6 +113,22 @@ groups:
           summary: Member {{ $labels.instance }} of {{ $labels.job }} reports {{ $labels.code }}
           description: This condition doesn't clear by itself. holdfast status names the cause and the next step.
 
+      - alert: HoldfastCertificateExpires
+        expr: (holdfast_condition{job=~".*holdfast.*", code="certificate-expires"} or holdfast_condition{app_kubernetes_io_name="holdfast", code="certificate-expires"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate or CA of member {{ $labels.instance }} of {{ $labels.job }} expires soon
+          description: holdfast status names the file and the date. Replace the file; no restart is needed.
+
+      - alert: HoldfastCertificateBroken
+        expr: (holdfast_condition{job=~".*holdfast.*", code=~"certificate-expired|certificate-unusable|tls-reload-failed"} or holdfast_condition{app_kubernetes_io_name="holdfast", code=~"certificate-expired|certificate-unusable|tls-reload-failed"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Member {{ $labels.instance }} of {{ $labels.job }} reports {{ $labels.code }}
+          description: Open connections continue, but new connections or a restart may fail. Restart no member; holdfast status names the file and the cause.
+
       - alert: HoldfastSetAsideData
         expr: (holdfast_set_aside_bytes{job=~".*holdfast.*"} or holdfast_set_aside_bytes{app_kubernetes_io_name="holdfast"}) > 0
         for: 15m

@@ -58,6 +58,18 @@ tests:
           - {labels: '{alertname="HoldfastLineagesDiffer"}', value: 1}
           - {labels: '{alertname="HoldfastNeedsOperator", instance="n1"}', value: 1}
           - {labels: '{alertname="HoldfastSetAsideData", instance="n2"}', value: 1}
+  - name: one certificate expires, one renewal is broken, and one was copied slowly
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_condition{job="holdfast", instance="n1", code="certificate-expires"}', values: 1x30}
+      - {series: 'holdfast_condition{job="holdfast", instance="n2", code="certificate-unusable"}', values: 1x30}
+      - {series: 'holdfast_condition{job="holdfast", instance="n3", code="tls-reload-failed"}', values: 0x17 1x2 0x10}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HoldfastCertificateExpires", instance="n1"}', value: 1}
+          - {labels: '{alertname="HoldfastCertificateBroken", instance="n2"}', value: 1}
   - name: only n1 can dial n2
     interval: 1m
     input_series:

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/member/reason"
@@ -21,11 +21,11 @@ import (
 )
 
 const doctorHelp = `Diagnose this machine, a member's settings and the member's cluster. The checks cover invalid
-settings; a slow, nearly full or unprotected disk; expiring certificates; insufficient memory;
-unreachable peer ports; clock skew; mixed versions; a nearly exhausted quota; settings that
-are dangerous after a disk is lost; set-aside data; and everything that "holdfast status"
-reports. Each finding comes with the next step. The command also shows how much each member
-writes to its disk per day.
+settings; a slow, nearly full or unprotected disk; expiring certificates, and TLS files with
+which a restart would fail; insufficient memory; unreachable peer ports; clock skew; mixed
+versions; a nearly exhausted quota; settings that are dangerous after a disk is lost;
+set-aside data; and everything that "holdfast status" reports. Each finding comes with the
+next step. The command also shows how much each member writes to its disk per day.
 
 Run the command on the member's machine as the member's user, whether or not the member is
 running. It reads the settings from --config-file, ETCD_* variables and the flags after "--",
@@ -184,14 +184,14 @@ func urlsOf(list string) []string {
 
 // borrowTLS uses the files of a member on this machine, as far as they can be read and no flag says otherwise.
 func borrowTLS(f *conn.TLSFlags, clients, peers server.TLS) {
-	if _, err := os.ReadFile(clients.TrustedCAFile); err == nil && f.CACert == "" {
+	if cas, _ := tlsfiles.ReadCertificates(clients.TrustedCAFile); len(cas) > 0 && f.CACert == "" {
 		f.CACert, f.System = clients.TrustedCAFile, true
 	}
 	own := [2]string{peers.CertFile, peers.KeyFile} // the one that is made for clients, too
 	if peers.ClientCertFile != "" {
 		own = [2]string{peers.ClientCertFile, peers.ClientKeyFile}
 	}
-	if _, err := tls.LoadX509KeyPair(own[0], own[1]); err == nil && f.Cert == "" && f.Key == "" {
+	if _, err := tlsfiles.New(tlsfiles.Files{Cert: own[0], Key: own[1]}, tlsfiles.Options{}); err == nil && f.Cert == "" && f.Key == "" {
 		f.Cert, f.Key = own[0], own[1]
 	}
 }

@@ -104,7 +104,7 @@ func (d *doctor) checkMember(r *memberStatus) {
 		d.add(levelOK, name, r.Role+" at revision "+fmt.Sprint(r.Revision), "")
 	}
 	for _, n := range r.Notices {
-		if r.Name == d.config.Name && d.checksLocally(n.Code) {
+		if r.Name == d.config.Name && (d.checksLocally(n.Code) || d.hasReported(n.Text)) {
 			continue
 		}
 		level := levelWarning

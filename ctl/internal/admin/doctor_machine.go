@@ -1,10 +1,7 @@
 package admin
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -15,7 +12,6 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server"
 )
 
 const (
@@ -99,80 +95,4 @@ func timeWrites(dir string) (slow time.Duration, err error) {
 	}
 	slices.Sort(times)
 	return times[len(times)*19/20], nil
-}
-
-// certificateNotice is how long before its end a certificate is reported.
-const certificateNotice = 30 * 24 * time.Hour
-
-func (d *doctor) checkCertificates() {
-	seen := map[string]bool{"": true}
-	for _, t := range []server.TLS{d.config.ClientTLS, d.config.PeerTLS} {
-		for _, file := range []string{t.CertFile, t.ClientCertFile, t.TrustedCAFile} {
-			if !seen[file] {
-				seen[file] = true
-				d.checkCertificate(file, time.Now())
-			}
-		}
-	}
-}
-
-func (d *doctor) checkCertificate(file string, now time.Time) {
-	certs, err := readCertificates(file)
-	if err != nil {
-		d.add(levelProblem, "certificate", err.Error(), "install a valid certificate: the member is unreachable without it")
-		return
-	}
-	d.checkExpiry(file, certs, now)
-}
-
-// checkExpiry reports the certificate that expires first, among those that the file has no renewal of.
-func (d *doctor) checkExpiry(file string, certs []*x509.Certificate, now time.Time) {
-	const replace = "replace the file; no restart is needed"
-	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
-	needed := certs[0] // a leaf, or else the last usable CA
-	if needed.IsCA {
-		needed = slices.MaxFunc(certs, byExpiry)
-	}
-	first := needed
-	for _, c := range certs {
-		renews := func(other *x509.Certificate) bool {
-			return bytes.Equal(other.RawSubject, c.RawSubject) && byExpiry(other, c) > 0
-		}
-		if byExpiry(c, first) < 0 && !slices.ContainsFunc(certs, renews) {
-			first = c
-		}
-	}
-	switch left, end := first.NotAfter.Sub(now), first.NotAfter.Format(time.DateOnly); {
-	case !needed.NotAfter.After(now):
-		d.add(levelProblem, "certificate", fmt.Sprintf("%s expired on %s", file, needed.NotAfter.Format(time.DateOnly)), replace)
-	case left <= 0:
-		d.add(levelWarning, "certificate", fmt.Sprintf("%s contains the certificate of %q, which expired on %s", file, first.Subject, end),
-			"renew that certificate if a chain needs it, or remove it from the file; no restart is needed")
-	case left < certificateNotice:
-		d.add(levelWarning, "certificate", fmt.Sprintf("%s expires on %s, in %d days", file, end, int(left.Hours()/24)), replace)
-	default:
-		d.add(levelOK, "certificate", fmt.Sprintf("%s is valid until %s", file, end), "")
-	}
-}
-
-// readCertificates returns the certificates of a PEM file: at least one, or an error.
-func readCertificates(file string) (certs []*x509.Certificate, err error) {
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
-		certs = append(certs, cert)
-	}
-	if len(certs) == 0 {
-		return nil, fmt.Errorf("%s contains no PEM certificate", file)
-	}
-	return certs, nil
 }

@@ -6,12 +6,15 @@ import (
 	"encoding/pem"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/pki"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/server"
 )
 
 // What a client has asked for stays out of a support file, in both formats of the log.
@@ -53,6 +56,39 @@ func TestExpiredCertificateInBundle(t *testing.T) {
 		(&doctor{out: &cli.Printer{W: &text}}).checkExpiry("file", c.certs, now)
 		if !strings.HasPrefix(text.String(), c.level) {
 			t.Errorf("%s: want %s: %s", name, c.level, &text)
+		}
+	}
+}
+
+// Doctor needs no running member to find TLS files with which a start would fail.
+func TestDoctorChecksTLSFiles(t *testing.T) {
+	dir, now := t.TempDir(), time.Now()
+	ca, err := pki.NewAuthority("ca", now, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	issue := func(name, host string, client bool) server.TLS {
+		files := server.TLS{CertFile: filepath.Join(dir, name+".crt"), KeyFile: filepath.Join(dir, name+".key"), ClientCertAuth: true}
+		pair, err := ca.Issue(pki.Request{Hosts: []string{host}, Server: true, Client: client, Valid: time.Hour}, now)
+		if err != nil || pair.Write(files.CertFile, files.KeyFile) != nil {
+			t.Fatal("can't issue", name, err)
+		}
+		return files
+	}
+	good, otherKey := issue("good", "10.0.0.1", true), issue("key", "10.0.0.1", true)
+	otherKey.KeyFile = good.KeyFile
+	for want, files := range map[string]server.TLS{
+		`^ok `:                       good,
+		`^problem .*does not match`:  otherKey,
+		`^warning .*clientAuth`:      issue("usage", "10.0.0.1", false),
+		`^notice .*https://10.0.0.1`: issue("address", "10.0.0.9", true),
+	} {
+		var text bytes.Buffer
+		d := &doctor{out: &cli.Printer{W: &text}, flags: &conn.ClientFlags{}}
+		d.config.PeerTLS, d.config.InitialAdvertisePeerURLs = files, "https://10.0.0.1:2380"
+		d.checkCertificates()
+		if !regexp.MustCompile(want).Match(text.Bytes()) {
+			t.Errorf("want %s: %s", want, &text)
 		}
 	}
 }

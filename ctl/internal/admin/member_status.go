@@ -40,6 +40,8 @@ type memberStatus struct {
 	SetAsideBytes int64    `json:"set_aside_bytes,omitempty"`
 	// Links is empty for etcd, and for members that don't report their links.
 	Links []reason.Link `json:"links,omitempty"`
+	// Certificates is empty without TLS, and for members that don't report their certificates.
+	Certificates []reason.Certificate `json:"certificates,omitempty"`
 
 	member     *pb.Member   // the listed member that advertises the endpoint, or nil
 	lists      []*pb.Member // the endpoint's own member list, or nil
@@ -139,6 +141,7 @@ func (r *memberStatus) addReport(report *reason.Report) {
 	}
 	r.reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
 	r.openPeerURLs = report.OpenPeerURLs
+	r.Certificates = report.Certificates
 	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
 	if r.ID != "" {
 		r.Lineage = cmp.Or(r.Lineage, report.Lineage) // a proxy may drop the header

@@ -28,7 +28,8 @@ cluster. Below the table, each problem is listed with its cause and the next ste
 The exit code is 69 if a member doesn't respond, has no leader or can't complete a
 linearizable read within --timeout, if an alarm is active, if disks are swapped, or if the
 endpoints belong to different clusters, lineages or leaders. Notices, such as set-aside
-data, don't change the exit code.
+data or a certificate that expires, don't change the exit code; in a script, check for them
+with "holdfast doctor".
 
 The links between members are listed if any is one-way, relayed or down. Such a link is a
 warning, and doesn't change the exit code either.

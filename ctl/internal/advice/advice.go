@@ -32,6 +32,8 @@ func RestoreAll(file string) string {
 	return "stop all members, run holdfast restore " + file + " on each with its settings, and start them; without the restore, a single member starts empty"
 }
 
+const renew = "renew the certificate (holdfast cert DIR --renew) or rotate the CA, and replace the files; no restart is needed"
+
 const startOrRecover = "start the others; if all are running and this persists, too few still have their data: see holdfast recover --help"
 
 // ByCode has the next step for each reason code. A line break separates alternatives.
@@ -82,6 +84,13 @@ var ByCode = map[reason.Code]string{
 	reason.ForceFlagIgnored:    "remove --force-new-cluster from the member's flags, variables and configuration file",
 	reason.NoLineage:           "start all members, and upgrade those that run an older release",
 	reason.SetAsideData:        "on its machine, holdfast set-aside list DIR shows the data; holdfast set-aside delete DIR deletes it once you know that the cluster lacks nothing",
+	reason.BootstrappedAlone: "to keep this member's data: holdfast member add for each other member, which must start with an empty data directory" +
+		"\nto join the others instead: stop the member and run " + SetAside + "\nif the member is meant to be alone: remove the others from --initial-cluster",
+
+	reason.CertificateExpires:  renew,
+	reason.CertificateExpired:  "restart no member yet; " + renew,
+	reason.CertificateUnusable: "restart no member yet; install correct files, or the previous files again. A new CA must be trusted everywhere before its certificates are installed",
+	reason.TLSReloadFailed:     "don't restart the member yet; correct the file, which the member then loads automatically",
 }
 
 // For returns the next step for a reason code.

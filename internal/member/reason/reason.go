@@ -90,6 +90,16 @@ const (
 	NoLineage Code = "no-lineage"
 	// SetAsideData: the member's directories hold old data that only a command deletes.
 	SetAsideData Code = "set-aside-data"
+	// CertificateExpires: a certificate or CA in use expires soon.
+	CertificateExpires Code = "certificate-expires"
+	// CertificateExpired: a certificate or CA in use has expired.
+	CertificateExpired Code = "certificate-expired"
+	// CertificateUnusable: new connections would reject a certificate that the member has loaded.
+	CertificateUnusable Code = "certificate-unusable"
+	// TLSReloadFailed: a TLS file on disk can't be loaded, or only in part.
+	TLSReloadFailed Code = "tls-reload-failed"
+	// BootstrappedAlone: the member has always been a cluster of its own, although --initial-cluster lists others.
+	BootstrappedAlone Code = "bootstrapped-alone"
 )
 
 var (
@@ -98,7 +108,10 @@ var (
 		Starting, CatchingUp, Joining, NoLeader, AwaitingLeader, PeersUnreachable, PeersWaiting, PeerTLS, OtherCluster,
 		Refused, DiskStalled, DiskFull, MemoryFull, DataDirRemoved, AlarmNoSpace, AlarmCorrupt, AlarmConflict,
 	}
-	warnings = []Code{PeerOtherLineage, PeerHistoryConflict, ForceFlagIgnored, DisksReverted, NoLineage, SetAsideData}
+	warnings = []Code{
+		PeerOtherLineage, PeerHistoryConflict, ForceFlagIgnored, DisksReverted, NoLineage, SetAsideData,
+		CertificateExpires, CertificateExpired, CertificateUnusable, TLSReloadFailed, BootstrappedAlone,
+	}
 )
 
 // Codes returns all codes that a member of this version can report.

@@ -1,5 +1,7 @@
 package reason
 
+import "time"
+
 // ReportPath is the HTTP route of a member's Report. Like the probes, the route needs neither
 // a login nor a quorum, and responds from the beginning of a start.
 const ReportPath = "/conditions"
@@ -30,6 +32,15 @@ type Report struct {
 
 	// OpenPeerURLs are the member's listen URLs that [OpenPeerURLs] selects, whether or not authentication is enabled.
 	OpenPeerURLs []string `json:"open_peer_urls,omitempty"`
+	// Certificates is empty without TLS, and in the reports of release 0.6 and older.
+	Certificates []Certificate `json:"certificates,omitempty"`
+}
+
+// Certificate is the earliest expiry among the certificates that a member uses from one file.
+type Certificate struct {
+	// Flag names the file, as in "peer-cert-file".
+	Flag     string    `json:"flag"`
+	NotAfter time.Time `json:"not_after"`
 }
 
 // Link is a member's view of its connection with one peer.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/internal/member/setaside"
+	"github.com/holdfast-db/holdfast/server/internal/certwatch"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
@@ -29,9 +30,10 @@ type Addresses struct {
 	monitors  *http.Server // serves --listen-metrics-urls: only probes and metrics
 	monitored []net.Listener
 
-	name     string
-	setAside setAsideMeter
-	member   atomic.Pointer[Member] // nil until the member is open
+	name         string
+	setAside     setAsideMeter
+	certificates *certwatch.Watcher
+	member       atomic.Pointer[Member] // nil until the member is open
 
 	why    atomic.Pointer[reason.Condition] // why the member is not open yet
 	probes atomic.Pointer[http.ServeMux]    // replaced by Front.Start once the member is open
@@ -41,7 +43,7 @@ type Addresses struct {
 
 // Bind binds the addresses and starts serving probes. The caller must call Close.
 func Bind(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, certificates TLS) (a *Addresses, err error) {
-	a = &Addresses{log: log, counts: counts, name: set.Name, splitter: newSplitter(counts, certificates.Client, log, set)}
+	a = &Addresses{log: log, counts: counts, name: set.Name, certificates: certificates.Watcher, splitter: newSplitter(counts, certificates.Client, log, set)}
 	a.Say("starting: the member reads its data")
 	a.setAside.list = func() ([]setaside.Copy, error) { return setaside.List(set.DataDir, set.WALDir) }
 	counts.ObserveReport(a.report)

@@ -37,6 +37,7 @@ func (a *Addresses) report() (report reason.Report) {
 			Text: fmt.Sprintf("the member keeps %.1f MiB of set-aside data from before a rejoin, reset, recovery or restore", float64(report.SetAsideBytes)/(1<<20)),
 		})
 	}
+	a.certificates.Report(&report)
 	return report
 }
 

@@ -15,48 +15,38 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/pki"
 	"github.com/holdfast-db/holdfast/internal/base/socket"
-	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
+	"github.com/holdfast-db/holdfast/internal/member/certcheck"
+	"github.com/holdfast-db/holdfast/server/internal/certwatch"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
 )
 
-// TLS holds the certificates for client and peer connections. A field is nil if TLS is not configured for it.
+// TLS holds the certificates for client and peer connections.
 type TLS struct {
-	Client, Peer *tlsconf.Source
+	Client, Peer *tlsconf.Source // nil if TLS is not configured for these connections
+	Watcher      *certwatch.Watcher
 }
 
 // OpenTLS loads the configured certificates, or generates self-signed certificates.
 func OpenTLS(set *settings.Settings, log *slog.Logger) (t TLS, err error) {
-	o := &tlsOpener{set: set, log: log}
-	if t.Client, err = o.newSource("client", set.ClientTLS, slices.Concat(set.ListenClient, set.ListenHTTP)); err != nil {
+	t.Watcher = certwatch.New(log)
+	o := &tlsOpener{set: set, log: log, watcher: t.Watcher}
+	if t.Client, err = o.newSource("client", set.ClientTLS, slices.Concat(set.ListenClient, set.ListenHTTP), set.AdvertiseClient); err != nil {
 		return t, err
 	}
-	t.Peer, err = o.newSource("peer", set.PeerTLS, set.ListenPeer)
+	t.Peer, err = o.newSource("peer", set.PeerTLS, set.ListenPeer, set.AdvertisePeer)
 	return t, err
 }
 
-// Follow checks the files periodically until stop is closed.
-func (t TLS) Follow(stop <-chan struct{}) {
-	if t == (TLS{}) {
-		return
-	}
-	tlsfiles.Follow(stop, func() {
-		for _, source := range []*tlsconf.Source{t.Client, t.Peer} {
-			if source != nil {
-				source.Files()
-			}
-		}
-	})
-}
-
 type tlsOpener struct {
-	set *settings.Settings
-	log *slog.Logger
+	set     *settings.Settings
+	log     *slog.Logger
+	watcher *certwatch.Watcher
 }
 
 // newSource returns the certificates of one plane, "client" or "peer".
-func (o *tlsOpener) newSource(plane string, t settings.TLS, listen []*url.URL) (*tlsconf.Source, error) {
+func (o *tlsOpener) newSource(plane string, t settings.TLS, listen, advertised []*url.URL) (*tlsconf.Source, error) {
 	if !t.Given() {
 		return nil, nil
 	}
@@ -81,10 +71,15 @@ func (o *tlsOpener) newSource(plane string, t settings.TLS, listen []*url.URL) (
 	if plane == "client" {
 		options.Protocols = []string{"h2", "http/1.1"} // see protocol.go
 	}
+	watched := o.watcher.NewPlane(certcheck.Plane{
+		Peer: plane == "peer", Files: options.Files, URLs: settings.URLStrings(advertised), Mutual: t.ClientCertAuth || t.TrustedCAFile != "", SelfMade: selfMade,
+	})
+	options.Verified = watched.Verified
 	source, err := tlsconf.New(options)
 	if err != nil {
 		return nil, fmt.Errorf("%s TLS: %w", plane, err)
 	}
+	watched.Follow(source.Files)
 	o.log.Info("starting with "+plane+" TLS", "cert-file", t.CertFile, "key-file", t.KeyFile, "trusted-ca-file", t.TrustedCAFile,
 		"client-cert-auth", t.ClientCertAuth, "crl-file", t.CRLFile, "cipher-suites", splitList(o.set.CipherSuites))
 	return source, nil

@@ -26,7 +26,7 @@ func (m *Member) Report() reason.Report {
 		Member: optionalID(st.Member), Cluster: optionalID(st.Cluster), Lineage: optionalID(st.Lineage),
 		Leader: optionalID(uint64(st.Raft.Leader)), Learner: st.Learner,
 		Term: uint64(st.Raft.Term), Index: uint64(st.Raft.Commit), Applied: st.Applied, Revision: st.Revision, Bytes: st.Bytes,
-		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st)),
+		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st), m.bootstrapConditions(&st)),
 	}
 	report.OpenPeerURLs = m.auth.openPeerURLs
 	// Don't use AllAlarms: it converts alarms to etcd's kinds, which turns state.AlarmConflict into CORRUPT.
@@ -130,6 +130,18 @@ func (m *Member) raftConditions(st *api.Status) []reason.Condition {
 		return newCondition(reason.NoLineage, "the cluster has no lineage ID yet, so a forked history can go undetected")
 	}
 	return nil
+}
+
+// bootstrapConditions returns a warning if this member bootstrapped a cluster of its own, has never had a peer, and now
+// ignores an --initial-cluster that lists others. Each machine then probably serves its own data.
+func (m *Member) bootstrapConditions(st *api.Status) []reason.Condition {
+	config, roster := &st.Raft.Config.Config, m.published.roster.Load()
+	alone := len(config.Members) == 1 && config.Lineage.Origin == raft.Founded && st.Cluster == settings.ClusterID([]uint64{st.Member})
+	if !alone || roster == nil || len(roster.removed) > 0 || len(m.set.PeerURLs) < 2 {
+		return nil
+	}
+	return newCondition(reason.BootstrappedAlone, "--initial-cluster lists %d members, but this member was first started alone "+
+		"and is a separate cluster with its own data", len(m.set.PeerURLs))
 }
 
 // unconfirmed returns an explanation, with advice for the operator, if the connected peers can't verify that this

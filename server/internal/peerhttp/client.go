@@ -33,6 +33,18 @@ type Client struct {
 	Polls *Pool
 }
 
+// Connect returns an error unless the peer responds on a new connection. A handshake is not enough, because TLS 1.3 rejects
+// a client's certificate only afterwards.
+func (c *Client) Connect(ctx context.Context, peerURL string) error {
+	response, err := c.send(ctx, http.MethodGet, peerURL, "/version", nil)
+	if failed := (*url.Error)(nil); errors.As(err, &failed) {
+		return failed.Err
+	} else if err != nil {
+		return err
+	}
+	return response.Body.Close()
+}
+
 // send sends a request to a peer URL. The caller closes the response's body.
 func (c *Client) send(ctx context.Context, method, peerURL, path string, body []byte) (*http.Response, error) {
 	return c.sendWithin(ctx, c.Settings.HandshakeTimeout(), method, peerURL, path, body)

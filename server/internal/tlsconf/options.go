@@ -3,6 +3,7 @@ package tlsconf
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -42,6 +43,8 @@ type Options struct {
 	NoReverseDNS bool
 	// Protocols for ALPN, in order of preference.
 	Protocols []string
+	// Verified, if not nil, is called with the verified chains of each certificate that is within its validity and not revoked.
+	Verified func(chains [][]*x509.Certificate)
 
 	Logger   *slog.Logger
 	Now      func() time.Time // nil: the machine's clock

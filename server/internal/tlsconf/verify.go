@@ -30,6 +30,9 @@ func (s *Source) verify(g *generation, state *tls.ConnectionState) error {
 	if err := checkValidity(state.VerifiedChains, s.options.Now()); err != nil {
 		return err
 	}
+	if s.options.Verified != nil {
+		s.options.Verified(state.VerifiedChains)
+	}
 	if len(s.options.AllowedCNs)+len(s.options.AllowedHostnames) == 0 {
 		return nil
 	}
