@@ -1,12 +1,17 @@
 package discovery
 
 import (
+	"crypto/tls"
 	"errors"
+	"log/slog"
 	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/holdfast-db/holdfast/internal/base/redial"
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 )
 
 // Config says which service to use, and how. Discovery is off without
@@ -81,18 +86,33 @@ func (c *Config) login() (user, password string) {
 
 // dial connects to the service. It waits for an answer only if it has to log
 // in.
-func (c *Config) dial() (*clientv3.Client, error) {
+func (c *Config) dial(log *slog.Logger) (*clientv3.Client, error) {
 	user, password := c.login()
 	config, err := clientv3.NewClientConfig(&clientv3.ConfigSpec{
 		Endpoints: c.endpoints(), RequestTimeout: c.RequestTimeout, DialTimeout: c.DialTimeout,
 		KeepAliveTime: c.KeepAliveTime, KeepAliveTimeout: c.KeepAliveTimeout,
-		Secure: &clientv3.SecureConfig{Cert: c.Cert, Key: c.Key, Cacert: c.CACert,
-			InsecureTransport: c.InsecureTransport, InsecureSkipVerify: c.InsecureSkipVerify},
-		Auth: &clientv3.AuthConfig{Username: user, Password: password},
+		Secure: &clientv3.SecureConfig{InsecureTransport: c.InsecureTransport, InsecureSkipVerify: c.InsecureSkipVerify},
+		Auth:   &clientv3.AuthConfig{Username: user, Password: password},
 	}, zap.NewNop())
 	if err != nil {
 		return nil, err
 	}
 	config.Logger = zap.NewNop() // what goes wrong is in the errors
+	if files := (tlsfiles.Files{Cert: c.Cert, Key: c.Key, CA: c.CACert}); files != (tlsfiles.Files{}) {
+		loader, err := tlsfiles.New(files, tlsfiles.Options{Lenient: true, Log: log})
+		if err != nil {
+			return nil, err
+		}
+		if !strings.HasPrefix(strings.ToLower(c.Endpoints), "http://") { // the first endpoint's scheme applies to all
+			config.DialOptions = append(config.DialOptions, redial.Credentials(func() *tls.Config {
+				set := loader.Current()
+				secure := set.ClientConfig(c.InsecureSkipVerify)
+				if set.Dialing != nil { // as etcd does, regardless of the CAs that the service names
+					secure.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return set.Dialing, nil }
+				}
+				return secure
+			}))
+		}
+	}
 	return clientv3.New(*config)
 }

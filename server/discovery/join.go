@@ -35,7 +35,7 @@ func Join(ctx context.Context, config Config, self Self, log *slog.Logger) (clus
 	j := &joiner{config: config, self: self, logged: map[string]bool{},
 		log: log.With("discovery-token", config.Token, "discovery-endpoints", config.Endpoints)}
 	if err := j.retry(ctx, "connect", func(context.Context) (err error) {
-		j.client, err = config.dial()
+		j.client, err = config.dial(j.log)
 		return err
 	}); err != nil {
 		return "", err

@@ -2,6 +2,7 @@ package grpcproxy
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,6 +21,8 @@ type Config struct {
 	// MembersTLS configures connections to members. If it is nil, each endpoint's scheme determines whether TLS is
 	// used.
 	MembersTLS *tls.Config
+	// MembersFiles is an alternative to MembersTLS. The proxy reloads the files when they change.
+	MembersFiles MembersFiles
 
 	ListenAddr  string // host:port
 	MetricsAddr string // URL of an additional HTTP listener; empty for none
@@ -61,6 +64,12 @@ type ClientTLS struct {
 	MinVersion, MaxVersion                    string // TLS1.2, TLS1.3, or ""
 }
 
+// MembersFiles holds the certificate that the proxy presents to members, and the CAs that verify members.
+type MembersFiles struct {
+	CertFile, KeyFile, TrustedCAFile string
+	InsecureSkipVerify               bool
+}
+
 // DefaultConfig returns etcd's defaults.
 func DefaultConfig() Config {
 	return Config{
@@ -83,6 +92,8 @@ func (c *Config) check() error {
 		return fmt.Errorf("invalid resolver-prefix %q", c.ResolverPrefix)
 	case c.ResolverPrefix != "" && c.AdvertiseURL == "":
 		return fmt.Errorf("invalid advertise-client-url %q", c.AdvertiseURL)
+	case c.MembersTLS != nil && c.MembersFiles != MembersFiles{}:
+		return errors.New("MembersTLS and MembersFiles are both set: set only one of them")
 	case c.AutoTLS && c.SelfSignedYears == 0:
 		return errors.New("selfSignedCertValidity is invalid,it should be greater than 0")
 	}
@@ -94,16 +105,23 @@ func (c *Config) check() error {
 	return errors.Join(err, c.checkCertificate())
 }
 
-// checkCertificate rejects a certificate for connections to members that has a common name. With --client-cert-auth,
-// members treat the common name as a user name, so every client of the proxy would act as that user.
 func (c *Config) checkCertificate() error {
 	if c.MembersTLS == nil {
 		return nil
 	}
 	for _, pair := range c.MembersTLS.Certificates {
-		if pair.Leaf != nil && pair.Leaf.Subject.CommonName != "" {
-			return fmt.Errorf("cert has non empty Common Name (%s): every client of the proxy would be that user", pair.Leaf.Subject.CommonName)
+		if err := checkUnnamed(pair.Leaf); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// checkUnnamed rejects a certificate for connections to members that has a common name. With --client-cert-auth,
+// members treat the common name as a user name, so every client of the proxy would act as that user.
+func checkUnnamed(leaf *x509.Certificate) error {
+	if leaf != nil && leaf.Subject.CommonName != "" {
+		return fmt.Errorf("cert has non empty Common Name (%s): every client of the proxy would be that user", leaf.Subject.CommonName)
 	}
 	return nil
 }

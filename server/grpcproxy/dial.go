@@ -2,21 +2,27 @@ package grpcproxy
 
 import (
 	"context"
+	"crypto/tls"
+	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/base/redial"
 )
 
 const dialTimeout = 5 * time.Second
 
 // dialMembers creates the client whose connection carries all requests to members. The client never retries, because
 // only the proxy's clients know whether a write is safe to repeat.
-func dialMembers(c *Config) (*clientv3.Client, error) {
+func dialMembers(c *Config, secure func() *tls.Config) (*clientv3.Client, error) {
 	config := clientv3.Config{
-		Endpoints: c.Endpoints, DialTimeout: dialTimeout, TLS: c.MembersTLS, Logger: zap.NewNop(),
+		Endpoints: c.Endpoints, DialTimeout: dialTimeout, TLS: secure(), Logger: zap.NewNop(),
 		MaxCallSendMsgSize: c.SendBytesMax, MaxCallRecvMsgSize: c.RecvBytesMax,
 		DialKeepAliveTime: c.DialKeepAliveTime, DialKeepAliveTimeout: c.DialKeepAliveTimeout, PermitWithoutStream: c.PermitWithoutStream,
 		DialOptions: []grpc.DialOption{
@@ -24,12 +30,28 @@ func dialMembers(c *Config) (*clientv3.Client, error) {
 			grpc.WithDefaultCallOptions(sizes(c)...),
 		},
 	}
+	if config.TLS != nil && !strings.HasPrefix(strings.ToLower(c.Endpoints[0]), "http://") { // the first endpoint's scheme applies to all
+		config.DialOptions = append(config.DialOptions, redial.Credentials(secure))
+	}
 	client, err := clientv3.New(config)
 	if err != nil {
 		return nil, err
 	}
 	client.ActiveConnection().Connect()
 	return client, nil
+}
+
+// logOutages logs why no member is reachable, until ctx ends. A request that doesn't wait gets gRPC's last connection error.
+func logOutages(ctx context.Context, log *slog.Logger, conn *grpc.ClientConn) {
+	redial.Watch(ctx, conn, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+		defer cancel()
+		_, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{}, grpc.WaitForReady(false))
+		return err
+	}, &redial.Reporter{
+		Failed:    func(cause string) { log.Warn("the proxy cannot connect to any member; retrying", "error", cause) },
+		Recovered: func() { log.Info("the proxy is connected to a member again") },
+	})
 }
 
 func sizes(c *Config) (out []grpc.CallOption) {

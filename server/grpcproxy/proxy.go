@@ -2,6 +2,7 @@ package grpcproxy
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math"
@@ -18,6 +19,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
@@ -28,6 +30,7 @@ const stopGrace = 5 * time.Second
 // Proxy is a running proxy.
 type Proxy struct {
 	config        Config
+	membersTLS    func() *tls.Config
 	client        *clientv3.Client // connected to the members
 	self          *clientv3.Client // connected to this proxy
 	port          *port
@@ -51,11 +54,15 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 	if err := config.check(); err != nil {
 		return nil, err
 	}
-	secure, err := config.clientTLS()
+	source, err := config.clientTLS()
 	if err != nil {
 		return nil, err
 	}
-	p := &Proxy{config: config, latest: &latestRevision{}, cache: newCache(time.Now), failed: make(chan error, 4)}
+	membersTLS, err := config.membersTLS()
+	if err != nil {
+		return nil, err
+	}
+	p := &Proxy{config: config, membersTLS: membersTLS, latest: &latestRevision{}, cache: newCache(time.Now), failed: make(chan error, 4)}
 	p.metrics = newMetrics(p.cache.size)
 	p.ctx, p.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	l, err := net.Listen("tcp", config.ListenAddr)
@@ -64,6 +71,14 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 		return nil, err
 	}
 	config.Log.Info("listening for gRPC proxy client requests", "address", config.ListenAddr)
+	var secure *tls.Config
+	if source != nil {
+		secure = source.Server()
+		p.work.Go(func() { tlsfiles.Follow(p.ctx.Done(), func() { source.Files() }) })
+	}
+	if config.MembersFiles != (MembersFiles{}) {
+		p.work.Go(func() { tlsfiles.Follow(p.ctx.Done(), func() { membersTLS() }) })
+	}
 	p.port = newPort(l, secure, &p.config)
 	stopped := context.AfterFunc(ctx, p.cancel) // while Start waits for members
 	err = p.open(secure != nil)
@@ -80,16 +95,17 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 
 // open connects to the members, creates the servers and starts serving.
 func (p *Proxy) open(secure bool) (err error) {
-	if p.client, err = dialMembers(&p.config); err != nil {
+	if p.client, err = dialMembers(&p.config, p.membersTLS); err != nil {
 		return err
 	}
+	p.work.Go(func() { logOutages(p.ctx, p.config.Log, p.client.ActiveConnection()) })
 	if err := p.newGRPC(); err != nil {
 		return err
 	}
 	if p.self, err = p.dialSelf(); err != nil {
 		return err
 	}
-	w := newWeb(p.client, p.self, p.metrics, p.config.MembersTLS)
+	w := newWeb(p.client, p.self, p.metrics, p.membersTLS)
 	p.web = &http.Server{Handler: w.handler(p.config.EnablePprof), ReadHeaderTimeout: handshakeTimeout}
 	if err := p.openMetrics(w, secure); err != nil {
 		return err

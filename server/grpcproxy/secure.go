@@ -8,11 +8,26 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/pki"
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
 )
 
-// clientTLS returns the TLS configuration of the listeners, or nil if TLS is disabled.
-func (c *Config) clientTLS() (*tls.Config, error) {
+// membersTLS returns a function for the current configuration of connections to members, which may be nil.
+func (c *Config) membersTLS() (func() *tls.Config, error) {
+	f := c.MembersFiles
+	if f == (MembersFiles{}) {
+		return func() *tls.Config { return c.MembersTLS }, nil
+	}
+	loader, err := tlsfiles.New(tlsfiles.Files{Cert: f.CertFile, Key: f.KeyFile, CA: f.TrustedCAFile},
+		tlsfiles.Options{Lenient: true, Accept: checkUnnamed, Log: c.Log})
+	if err != nil {
+		return nil, err
+	}
+	return func() *tls.Config { return loader.Current().ClientConfig(f.InsecureSkipVerify) }, nil
+}
+
+// clientTLS returns the certificates of the listeners, or nil if TLS is disabled.
+func (c *Config) clientTLS() (*tlsconf.Source, error) {
 	t := c.ClientTLS
 	selfMade := t.CertFile == "" && t.KeyFile == "" && t.TrustedCAFile == "" && c.AutoTLS
 	switch {
@@ -42,7 +57,7 @@ func (c *Config) clientTLS() (*tls.Config, error) {
 		return nil, err
 	}
 	c.Log.Info("gRPC proxy server TLS", "cert-file", t.CertFile, "key-file", t.KeyFile, "trusted-ca-file", t.TrustedCAFile, "crl-file", t.CRLFile)
-	return source.Server(), nil
+	return source, nil
 }
 
 func (c *Config) selfSign() (certFile, keyFile string, err error) {

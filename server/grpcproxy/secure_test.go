@@ -178,3 +178,20 @@ func TestAutoSync(t *testing.T) {
 		return strings.Contains(log.String(), "set etcd endpoints by autoSync") && strings.Contains(log.String(), "http://"+member)
 	})
 }
+
+// A renewal must not turn every client of the proxy into a user.
+func TestRenewalWithCommonNameIsRefused(t *testing.T) {
+	certs, c := newTestCerts(t), DefaultConfig()
+	c.MembersFiles.CertFile, c.MembersFiles.KeyFile = certs.issue("proxy", "")
+	current := must(c.membersTLS())(t)
+	first := current().Certificates[0].Leaf
+	if certs.issue("proxy", "root"); !current().Certificates[0].Leaf.Equal(first) {
+		t.Error("the certificate with a common name is in use")
+	}
+	if _, err := c.membersTLS(); err == nil || !strings.Contains(err.Error(), "non empty Common Name (root)") {
+		t.Errorf("at the start: %v", err)
+	}
+	if certs.issue("proxy", ""); current().Certificates[0].Leaf.Equal(first) {
+		t.Error("the renewal without a common name is not in use")
+	}
+}

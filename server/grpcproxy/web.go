@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"strings"
 	"time"
@@ -27,8 +28,11 @@ type web struct {
 	secure  bool         // use https for members without a scheme
 }
 
-func newWeb(members, self *clientv3.Client, m *metrics, config *tls.Config) *web {
-	return &web{members, self, m, &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: config}}, config != nil}
+func newWeb(members, self *clientv3.Client, m *metrics, config func() *tls.Config) *web {
+	transport := &http.Transport{DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: config()}).DialContext(ctx, network, address)
+	}}
+	return &web{members, self, m, &http.Client{Timeout: 5 * time.Second, Transport: transport}, config() != nil}
 }
 
 func (w *web) handler(profile bool) http.Handler {

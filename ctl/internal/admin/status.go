@@ -96,6 +96,10 @@ func (v *statusView) show(ctx context.Context) error {
 // collect surveys the members. The error summarizes the problems.
 func (v *statusView) collect(ctx context.Context) ([]memberStatus, error) {
 	var openErr error
+	if v.config.TLS = conn.Latest(v.config.TLS); v.session != nil && v.session.Secure != v.config.TLS { // the files have changed
+		v.session.Close()
+		v.session = nil
+	}
 	if v.session == nil {
 		v.session, openErr = v.flags.OpenWith(ctx, v.config)
 	}

@@ -31,13 +31,10 @@ type feedStream struct {
 	inBase  bool
 }
 
-// feedDialer opens streams. It reads the certificates again for each connection, because a follower outlives them.
+// feedDialer opens streams. Each stream has its own session, and so the latest TLS files.
 func feedDialer(f *conn.Flags, config clientv3.Config) archive.Dial {
 	return func(ctx context.Context, endpoint string) (_ feed.Source, err error) {
 		config.Endpoints = []string{endpoint}
-		if config.TLS, err = f.TLS.Config(); err != nil {
-			return nil, err
-		}
 		s := &feedStream{timeout: f.Timeout}
 		if s.session, err = f.OpenWith(ctx, config); err != nil {
 			return nil, explainFeedError(err)

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"io"
 	"sync"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/admin"
+	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
@@ -20,6 +22,7 @@ type cluster struct {
 	flags    *conn.ClientFlags
 	config   clientv3.Config
 	user     string // "" if unknown
+	outages  *redial.Reporter
 
 	turn       chan struct{} // a lock on the next three fields that a request can stop waiting for
 	connection *conn.Session
@@ -45,12 +48,12 @@ const (
 	reconnectMax   = 2 * time.Second  // gRPC's default is two minutes
 )
 
-func newCluster(lifetime context.Context, flags *conn.ClientFlags, config clientv3.Config) *cluster {
+func newCluster(lifetime context.Context, flags *conn.ClientFlags, config clientv3.Config, log io.Writer) *cluster {
 	retry := backoff.DefaultConfig
 	retry.BaseDelay, retry.MaxDelay = reconnectMax/10, reconnectMax
 	config.DialOptions = append(config.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 20 * time.Second}))
 	config.MaxCallSendMsgSize = requestBytesMax // only the server's limit applies
-	return &cluster{lifetime: lifetime, flags: flags, config: config, user: userOf(config),
+	return &cluster{lifetime: lifetime, flags: flags, config: config, user: userOf(config), outages: conn.NewOutageLog(log),
 		turn: make(chan struct{}, 1), monitor: admin.NewMonitor(flags, config)}
 }
 
@@ -70,7 +73,7 @@ func (c *cluster) open(ctx context.Context) (*session, error) {
 	}
 	var err error
 	if c.connection == nil {
-		if c.connection, err = c.flags.OpenWith(c.lifetime, c.config); err != nil {
+		if c.connection, err = c.flags.OpenLasting(c.lifetime, c.config, c.outages); err != nil {
 			return nil, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -39,7 +40,7 @@ func startConsole(t testing.TB, readOnly bool, endpoint string, args ...string) 
 	must(t, cmd.ParseFlags(append(args, "--endpoints", endpoint, "--timeout", "1m")))
 	config, err := flags.Config(t.Context())
 	must(t, err)
-	s := newServer(newCluster(t.Context(), &flags, config), testToken, readOnly)
+	s := newServer(newCluster(t.Context(), &flags, config, io.Discard), testToken, readOnly)
 	t.Cleanup(s.cluster.close)
 	return s
 }

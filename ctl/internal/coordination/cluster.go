@@ -3,6 +3,8 @@ package coordination
 import (
 	"context"
 	"errors"
+	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -22,6 +25,8 @@ const (
 	hedgeAfter = 250 * time.Millisecond // a request without a response is also sent to the next member
 	retryAfter = 200 * time.Millisecond // a member that failed a request gets the request again
 	pollEvery  = 3 * time.Second        // a watched condition is also read, because a watch can stall silently
+
+	diagnoseAfter = 500 * time.Millisecond // the endpoints are examined if a request has no response
 )
 
 // cluster has a separate client for each endpoint. A single client would keep sending a share of the requests to a
@@ -33,6 +38,11 @@ type cluster struct {
 	preferred atomic.Int32           // index of the member that responded last
 	rejection atomic.Pointer[string] // the text of the last conn.RefusedByMember
 	close     context.CancelFunc
+
+	outages    *redial.Reporter
+	started    atomic.Bool           // sendFirst has returned
+	diagnosing sync.Mutex            // held during a diagnosis and the pause after it
+	outage     atomic.Pointer[error] // why no endpoint is usable; nil after a response
 }
 
 // member is an endpoint, which is dialed on first use.
@@ -42,19 +52,20 @@ type member struct {
 	client *clientv3.Client
 }
 
-// newCluster checks the flags. The caller calls close.
-func newCluster(ctx context.Context, f *conn.Flags) (*cluster, error) {
+// newCluster checks the flags. Outages are reported to log. The caller calls close.
+func newCluster(ctx context.Context, f *conn.Flags, log io.Writer) (*cluster, error) {
 	config, err := f.Config(ctx)
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{flags: f, config: config}
+	c := &cluster{flags: f, config: config, outages: conn.NewOutageLog(log)}
 	config.Context, c.close = context.WithCancel(ctx)
 	config.TLS = conn.Transport(config.TLS, config.Endpoints)
 	config.DialOptions = []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{ // gRPC's own pauses outlast a lease
 		Backoff:           backoff.Config{BaseDelay: retryAfter, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 		MinConnectTimeout: config.DialTimeout,
 	}), grpc.WithChainUnaryInterceptor(c.noteRejection)}
+	config = conn.Reloading(config)
 	for _, endpoint := range c.config.Endpoints {
 		config.Endpoints = []string{endpoint}
 		c.members = append(c.members, &member{config: config, turn: make(chan struct{}, 1)})
@@ -115,13 +126,34 @@ func send[T any](ctx context.Context, c *cluster, do request[T]) (T, error) {
 			}
 		}()
 	}
+	defer time.AfterFunc(diagnoseAfter, func() { c.diagnose(ctx) }).Stop()
 	select {
 	case r := <-results:
+		cancel() // ends the diagnosis
+		c.outage.Store(nil)
+		c.outages.Note(nil)
 		c.preferred.Store(int32(r.member))
 		return r.value, r.err
 	case <-ctx.Done():
 		var none T
 		return none, ctx.Err()
+	}
+}
+
+// diagnose reports why no endpoint is usable, until ctx ends. Of concurrent requests, one diagnoses at a time.
+func (c *cluster) diagnose(ctx context.Context) {
+	c.diagnosing.Lock()
+	defer c.diagnosing.Unlock()
+	for pause := time.Duration(0); c.started.Load() && sleep(ctx, pause); {
+		switch err := conn.Unreachable(ctx, c.config); {
+		case err == nil: // the cluster is slow or has no quorum
+			c.outage.Store(nil)
+			pause = pollEvery
+		case ctx.Err() == nil:
+			c.outage.Store(&err)
+			c.outages.Note(err)
+			pause = time.Second
+		}
 	}
 }
 
@@ -141,6 +173,7 @@ func sendFirst[T any](ctx context.Context, c *cluster, do request[T]) (T, error)
 	defer cancel()
 	check := c.flags.CheckEndpoints(ctx, c.config.TLS, c.config.Endpoints, false)
 	defer check.Stop()
+	defer c.started.Store(true)
 	value, err := send(check.Context, c, do)
 	if text := c.rejection.Load(); text != nil && errors.Is(err, context.DeadlineExceeded) {
 		return value, cli.ExitWith(cli.ExitUnavailable, errors.New(*text))

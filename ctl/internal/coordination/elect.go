@@ -72,7 +72,7 @@ func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen, vacan
 		return err
 	}
 	ctx := cmd.Context()
-	c, err := newCluster(ctx, &f.Flags)
+	c, err := newCluster(ctx, &f.Flags, cmd.ErrOrStderr())
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ type holder struct {
 	signals     chan os.Signal
 	interrupted bool // SIGINT was received
 	ctrlC       bool // SIGINT came from the terminal, so the command's exit code is irrelevant
+	cluster     *cluster
 	lease       *lease
 	place       *place
 	keepLease   bool  // --hold-for failed to move the key, so the lease is left to expire
@@ -82,15 +83,17 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 		}
 		h.command = exec.Command(command[0], command[1:]...)
 	}
-	c, err := newCluster(cmd.Context(), &h.Flags)
+	h.log = logpipe.New(cmd.ErrOrStderr(), nil)
+	c, err := newCluster(cmd.Context(), &h.Flags, h.log)
 	if err != nil {
 		return err
 	}
 	defer c.close()
+	h.cluster = c
 	if h.lease, err = grant(cmd.Context(), c, h.ttl); err != nil {
 		return h.ExplainRefusal(err)
 	}
-	h.log, h.signals = logpipe.New(cmd.ErrOrStderr(), nil), make(chan os.Signal, 8)
+	h.signals = make(chan os.Signal, 8)
 	signal.Notify(h.signals, cli.EndSignals()...)
 	err = h.hold(cmd.Context(), c)
 	if !h.keepLease {
@@ -153,7 +156,7 @@ func (h *holder) hold(ctx context.Context, c *cluster) error {
 		case <-time.After(h.lease.last.Load().until(terminateAt)):
 		}
 	}
-	return h.lost(errNoRenewal)
+	return h.lost(h.whyNoRenewal())
 }
 
 // acquire returns when this process is first in the queue and its lease is fresh. It calls lose if the key disappears,
@@ -200,7 +203,13 @@ func (h *holder) monitor(ctx context.Context, action string, lose context.Cancel
 	}
 }
 
-var errNoRenewal = errors.New("no renewal of the lease was acknowledged in time; check the cluster with holdfast status, or raise --ttl")
+// whyNoRenewal suggests a longer TTL unless an endpoint refuses the connection's TLS settings or protocol, which no TTL outlasts.
+func (h *holder) whyNoRenewal() error {
+	if outage := h.cluster.outage.Load(); outage != nil && errors.As(*outage, new(conn.AnswerError)) {
+		return fmt.Errorf("the lease could not be renewed: %w", *outage)
+	}
+	return errors.New("no renewal of the lease was acknowledged in time; check the cluster with holdfast status, or raise --ttl")
+}
 
 func (h *holder) lost(cause error) error {
 	return cli.ExitWith(exitLost, fmt.Errorf("lost %s: %w", keyspace.Text(h.name), cause))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +51,7 @@ type leaseFlags struct {
 	once, keys bool
 	connection *conn.Flags
 	out        *cli.Printer
+	log        io.Writer
 }
 
 // leaseRow is a lease in JSON. Times are in seconds.
@@ -69,7 +71,7 @@ func (f *leaseFlags) command(use, short string, parse func(string) error, run fu
 	}
 	flags.Bind(cmd)
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) (err error) {
-		f.connection = &flags.Flags
+		f.connection, f.log = &flags.Flags, cmd.ErrOrStderr()
 		if f.out, err = cli.NewPrinter(cmd.OutOrStdout(), flags.Output); err != nil {
 			return err
 		}
@@ -95,7 +97,7 @@ func (f *leaseFlags) grant(ctx context.Context, c *clientv3.Client) error {
 }
 
 func (f *leaseFlags) keepAlive(ctx context.Context) error {
-	c, err := newCluster(ctx, f.connection)
+	c, err := newCluster(ctx, f.connection, f.log)
 	if err != nil {
 		return err
 	}

@@ -136,7 +136,7 @@ func (s *supervisor) enforceLease() <-chan time.Time {
 		if left := last.until(terminateAt); left > 0 {
 			return time.After(left)
 		}
-		s.overdue, s.loss = last, cmp.Or(s.loss, errNoRenewal)
+		s.overdue, s.loss = last, cmp.Or(s.loss, s.whyNoRenewal())
 		s.job.Signal(syscall.SIGTERM)
 		s.logf("the lease may expire: stopping the command")
 	}

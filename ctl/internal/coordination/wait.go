@@ -84,7 +84,7 @@ func listQueue(cmd *cobra.Command, f *conn.ClientFlags, name string) error {
 	if err != nil {
 		return err
 	}
-	c, err := newCluster(cmd.Context(), &f.Flags)
+	c, err := newCluster(cmd.Context(), &f.Flags, cmd.ErrOrStderr())
 	if err != nil {
 		return err
 	}

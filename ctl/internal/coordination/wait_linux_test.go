@@ -126,7 +126,7 @@ func TestHoldForLeavesALostKeyAlone(t *testing.T) {
 	var h holder
 	h.bind(cmd)
 	must(0, cmd.ParseFlags([]string{"--endpoints", f.Addr(0), "--timeout", "1m"}))
-	c := must(newCluster(ctx, &h.Flags))
+	c := must(newCluster(ctx, &h.Flags, os.Stderr))
 	defer c.close()
 	id := must(client.Grant(ctx, 3600)).ID
 	h.place = must(enqueue(ctx, c, "l", "", id))

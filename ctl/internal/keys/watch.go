@@ -71,7 +71,11 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 	if len(args) > 1 {
 		return (&trigger{flags: &f.ClientFlags, cmd: cmd, scope: scope, command: args[1:]}).runUntilSignal()
 	}
-	s, err := f.Open(cmd.Context())
+	config, err := f.Config(cmd.Context())
+	if err != nil {
+		return err
+	}
+	s, err := f.OpenLasting(cmd.Context(), config, conn.NewOutageLog(cmd.ErrOrStderr()))
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -40,7 +40,8 @@ type trigger struct {
 
 	last   []byte // fingerprint of the last run's keys; nil before the first run
 	failed bool   // the last run
-	lost   bool   // the cluster was reported as unavailable, and has not responded since
+
+	outages *redial.Reporter
 }
 
 // runUntilSignal returns nil after SIGTERM or SIGHUP. After Ctrl-C the process ends by SIGINT, which stops a calling script.
@@ -77,8 +78,9 @@ func (t *trigger) runUntilSignal() error {
 
 // reconnect follows the keys through outages. An error before the first run is final, because the flags may be wrong.
 func (t *trigger) reconnect(ctx context.Context, config clientv3.Config) error {
+	t.outages = conn.NewOutageLog(t.cmd.ErrOrStderr())
 	for {
-		s, err := t.flags.OpenWith(ctx, config)
+		s, err := t.flags.OpenLasting(ctx, config, t.outages)
 		if err == nil {
 			err = s.Explain(t.follow(ctx, s))
 			s.Close()
@@ -87,10 +89,7 @@ func (t *trigger) reconnect(ctx context.Context, config clientv3.Config) error {
 		if t.last == nil || ctx.Err() != nil || errors.As(err, new(*conn.LoginError)) || errors.Is(err, rpctypes.ErrPermissionDenied) {
 			return err
 		}
-		if !t.lost {
-			t.logf("%s; retrying", strings.ReplaceAll(err.Error(), "\n", "; "))
-		}
-		if t.lost = true; !pause(ctx, reconnectPause) {
+		if t.outages.Note(err); !pause(ctx, reconnectPause) {
 			return ctx.Err()
 		}
 	}
@@ -106,10 +105,10 @@ func (t *trigger) follow(ctx context.Context, s *conn.Session) error {
 		if cancel(); err != nil {
 			return err
 		}
-		if t.lost {
+		if t.outages.Reset() {
 			t.logf("connected again, at revision %d", resp.Header.Revision)
 		}
-		if t.lost = false; !bytes.Equal(t.last, fingerprint(resp.Kvs, t.failed)) {
+		if !bytes.Equal(t.last, fingerprint(resp.Kvs, t.failed)) {
 			t.run(ctx, resp)
 		}
 		if changed == nil {

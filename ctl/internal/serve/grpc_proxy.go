@@ -49,7 +49,6 @@ const grpcProxyExample = `  # a proxy for three members, and a client of it
 type grpcProxyFlags struct {
 	config    grpcproxy.Config
 	discovery conn.DiscoveryFlags
-	members   conn.TLSFlags
 	suites    []string
 	debug     bool
 }
@@ -80,10 +79,10 @@ func (f *grpcProxyFlags) bindMembers(cmd *cobra.Command) {
 	flags.StringSliceVar(&c.Endpoints, "endpoints", c.Endpoints, "comma-separated member endpoints")
 	flags.DurationVar(&c.AutoSync, "endpoints-auto-sync-interval", 0, "interval for refreshing --endpoints from the cluster's member list (0: never)")
 	f.discovery.Bind(cmd)
-	flags.StringVar(&f.members.Cert, "cert", "", "client certificate (PEM) presented to members; must not have a common name")
-	flags.StringVar(&f.members.Key, "key", "", "private key (PEM) for --cert")
-	flags.StringVar(&f.members.CACert, "cacert", "", "CA certificates (PEM) for verifying members")
-	flags.BoolVar(&f.members.Insecure, "insecure-skip-tls-verify", false, "accept any certificate from a member (for tests only)")
+	flags.StringVar(&c.MembersFiles.CertFile, "cert", "", "client certificate (PEM) presented to members; must not have a common name")
+	flags.StringVar(&c.MembersFiles.KeyFile, "key", "", "private key (PEM) for --cert")
+	flags.StringVar(&c.MembersFiles.TrustedCAFile, "cacert", "", "CA certificates (PEM) for verifying members")
+	flags.BoolVar(&c.MembersFiles.InsecureSkipVerify, "insecure-skip-tls-verify", false, "accept any certificate from a member (for tests only)")
 	flags.IntVar(&c.SendBytesMax, "max-send-bytes", c.SendBytesMax, "maximum size of a message to a member, in bytes")
 	flags.IntVar(&c.RecvBytesMax, "max-recv-bytes", c.RecvBytesMax, "maximum size of a message from a member, in bytes")
 	flags.DurationVar(&c.DialKeepAliveTime, "dial-keepalive-time", 0, "idle time after which the proxy pings a member (0: never)")
@@ -130,7 +129,7 @@ func (f *grpcProxyFlags) bindWork(cmd *cobra.Command) {
 func (f *grpcProxyFlags) start(ctx context.Context, log *slog.Logger) error {
 	c := f.config
 	c.Log, c.ClientTLS.CipherSuites = log, strings.Join(f.suites, ",")
-	discovered, err := f.discovery.LookUp(ctx, f.members.CACert, log)
+	discovered, err := f.discovery.LookUp(ctx, c.MembersFiles.TrustedCAFile, log)
 	if err != nil {
 		return cli.ExitWith(cli.ExitConfig, err)
 	}
@@ -140,10 +139,7 @@ func (f *grpcProxyFlags) start(ctx context.Context, log *slog.Logger) error {
 			c.Endpoints = append(c.Endpoints, e.URL)
 		}
 	}
-	if c.MembersTLS, err = f.members.Config(); err != nil {
-		return cli.ExitWith(cli.ExitConfig, err)
-	}
-	if f.members.Insecure {
+	if c.MembersFiles.InsecureSkipVerify {
 		log.Warn("--insecure-skip-tls-verify is set: members' certificates are not verified; use it only for tests")
 	}
 	p, err := grpcproxy.Start(ctx, c)

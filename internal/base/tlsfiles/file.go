@@ -64,10 +64,10 @@ func (f *file) unchanged(now fs.FileInfo) bool {
 }
 
 func (f *file) read() ([]byte, error) {
-	tooLarge := fmt.Errorf("is larger than %d MiB: check the path", f.bytesMax>>20)
+	tooLarge := fmt.Errorf("larger than %d MiB: check the path", f.bytesMax>>20)
 	switch {
 	case !f.info.Mode().IsRegular() && !f.pipe:
-		return nil, errors.New("is not a regular file: check the path")
+		return nil, errors.New("not a regular file: check the path")
 	case f.info.Size() > f.bytesMax:
 		return nil, tooLarge
 	}

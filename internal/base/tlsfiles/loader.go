@@ -48,6 +48,15 @@ type Set struct {
 	Warnings []Failure // files that are in use without some blocks
 }
 
+// ClientConfig returns a new configuration for dialing. It ignores Revoked.
+func (s *Set) ClientConfig(insecure bool) *tls.Config {
+	c := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Pool, InsecureSkipVerify: insecure}
+	if s.Dialing != nil {
+		c.Certificates = []tls.Certificate{*s.Dialing}
+	}
+	return c
+}
+
 // Failure is a problem with a file.
 type Failure struct {
 	Path  string

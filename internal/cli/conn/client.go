@@ -175,6 +175,7 @@ func (f *Flags) Open(ctx context.Context) (*Session, error) {
 
 // OpenWith is Open with a configuration from Config.
 func (f *Flags) OpenWith(ctx context.Context, config clientv3.Config) (*Session, error) {
+	config.TLS = Latest(config.TLS)
 	s := &Session{EndpointCheck: f.CheckEndpoints(ctx, config.TLS, config.Endpoints, false), Login: &f.login, Secure: config.TLS}
 	config.Context = s.Context
 	var err error
@@ -236,7 +237,7 @@ func (f *Flags) NameTimeout(err error) error {
 	return err
 }
 
-// Transport returns the TLS configuration for the endpoints, or nil for plaintext. The first endpoint's scheme
+// Transport returns the latest TLS configuration for the endpoints, or nil for plaintext. The first endpoint's scheme
 // applies to all, as in etcd's client.
 func Transport(secure *tls.Config, endpoints []string) *tls.Config {
 	switch scheme, _, _ := strings.Cut(endpoints[0], ":"); scheme {
@@ -247,5 +248,5 @@ func Transport(secure *tls.Config, endpoints []string) *tls.Config {
 			return &tls.Config{MinVersion: tls.VersionTLS12}
 		}
 	}
-	return secure
+	return Latest(secure)
 }

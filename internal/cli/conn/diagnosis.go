@@ -219,7 +219,7 @@ func (d *Diagnosis) tlsFault(ctx context.Context, err error) error {
 		}
 		return fmt.Errorf("%s serves without TLS: use http://%s", address, address)
 	case errors.As(err, &authority):
-		return fmt.Errorf("the certificate of %s isn't signed by a trusted CA: pass its CA with --cacert (%w)", address, err)
+		return withFileProblems(d.Secure, fmt.Errorf("the certificate of %s isn't signed by a trusted CA: pass its CA with --cacert (%w)", address, err))
 	case errors.As(err, &name):
 		return fmt.Errorf("the certificate of %s is not valid for this host: use one of the certificate's names in --endpoints (%w)", address, err)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
@@ -227,7 +227,11 @@ func (d *Diagnosis) tlsFault(ctx context.Context, err error) error {
 	case errors.As(err, &alert) && alert.Op == "remote error" && len(d.Secure.Certificates) == 0:
 		return fmt.Errorf("%s requires a client certificate: pass --cert and --key (%w)", address, err)
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return fmt.Errorf("%s refuses the certificate in --cert: the certificate has expired, was revoked or is from another CA, or this is a peer URL (%w)", address, err)
+		cause := "the certificate has expired, was revoked or is from another CA, or this is a peer URL"
+		if leaf := d.Secure.Certificates[0].Leaf; leaf != nil && time.Now().After(leaf.NotAfter) {
+			cause = "the certificate has expired: replace the files of --cert and --key"
+		}
+		return withFileProblems(d.Secure, fmt.Errorf("%s refuses the certificate in --cert: %s (%w)", address, cause, err))
 	}
 	return fmt.Errorf("TLS handshake with %s: %w", address, err)
 }

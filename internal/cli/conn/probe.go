@@ -22,6 +22,7 @@ type Prober struct {
 
 // NewProber returns a prober for a route. secure is nil for plaintext.
 func NewProber(path string, secure *tls.Config) *Prober {
+	secure = Latest(secure)
 	p := &Prober{path: path, Scheme: "http://", client: http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: secure}}, secure: secure}
 	if secure != nil {
 		p.Scheme = "https://"

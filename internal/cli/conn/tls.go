@@ -3,10 +3,15 @@ package conn
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 )
 
 // TLSFlags select the CAs that a client trusts and the certificate that it presents.
@@ -24,31 +29,82 @@ func (f *TLSFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.Insecure, "insecure-skip-tls-verify", false, "don't verify the members' certificates (for tests only; $HOLDFAST_INSECURE_SKIP_TLS_VERIFY)")
 }
 
-// Config is nil if no flag is given: the endpoints' schemes decide then.
+// Config loads the files; see Latest for their later versions. It returns nil if no flag is given: the endpoints' schemes
+// decide then.
 func (f *TLSFlags) Config() (*tls.Config, error) {
 	if *f == (TLSFlags{}) {
 		return nil, nil
 	}
-	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: f.Insecure}
-	if f.CACert != "" {
-		content, err := os.ReadFile(f.CACert)
-		if err != nil {
-			return nil, fmt.Errorf("--cacert: %w", err)
-		}
-		c.RootCAs = x509.NewCertPool()
-		if all, err := x509.SystemCertPool(); err == nil && f.System {
-			c.RootCAs = all
-		}
-		if !c.RootCAs.AppendCertsFromPEM(content) {
-			return nil, fmt.Errorf("--cacert: %s contains no PEM certificate", f.CACert)
+	if (f.Cert == "") != (f.Key == "") {
+		return nil, errors.New("--cert and --key require each other: pass both")
+	}
+	loader, err := tlsfiles.New(tlsfiles.Files{Cert: f.Cert, Key: f.Key, CA: f.CACert}, tlsfiles.Options{Lenient: true})
+	if err != nil {
+		return nil, fmt.Errorf("--cacert, --cert or --key: %w", err)
+	}
+	for _, w := range loader.Current().Warnings {
+		fmt.Fprintf(os.Stderr, "Warning: %v\n", w.Err)
+	}
+	files := &clientFiles{flags: *f, loader: loader}
+	config, _ := files.latest(nil)
+	return config, nil
+}
+
+// clientFiles makes one configuration for each version of the files.
+type clientFiles struct {
+	flags  TLSFlags
+	loader *tlsfiles.Loader
+
+	mu     sync.Mutex
+	set    *tlsfiles.Set
+	config *tls.Config
+}
+
+// latest always returns a configuration. The error says which files or blocks are not in use.
+//
+// crypto/tls calls GetConfigForClient only in servers, so that field links every configuration and its clones to the files.
+func (c *clientFiles) latest(*tls.ClientHelloInfo) (_ *tls.Config, problems error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if set := c.loader.Current(); set != c.set {
+		c.set, c.config = set, set.ClientConfig(c.flags.Insecure)
+		c.config.GetConfigForClient = c.latest
+		if c.flags.System {
+			c.config.RootCAs = withSystemCAs(set)
 		}
 	}
-	if f.Cert != "" || f.Key != "" {
-		pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
-		if err != nil {
-			return nil, fmt.Errorf("--cert, --key: %w", err)
-		}
-		c.Certificates = []tls.Certificate{pair}
+	for _, f := range slices.Concat(c.set.Failures, c.set.Warnings) {
+		problems = errors.Join(problems, f.Err)
 	}
-	return c, nil
+	return c.config, problems
+}
+
+func withSystemCAs(set *tlsfiles.Set) *x509.CertPool {
+	all, err := x509.SystemCertPool()
+	if err != nil {
+		return set.Pool
+	}
+	for _, ca := range set.CAs {
+		all.AddCert(ca)
+	}
+	return all
+}
+
+// Latest returns a configuration from TLSFlags.Config with the files' current content. The pointer changes only when a
+// file does. Any other configuration, or nil, is returned as it is.
+func Latest(secure *tls.Config) *tls.Config {
+	if secure != nil && secure.GetConfigForClient != nil {
+		secure, _ = secure.GetConfigForClient(nil)
+	}
+	return secure
+}
+
+// withFileProblems adds the problems of the configuration's files to a handshake's error.
+func withFileProblems(secure *tls.Config, err error) error {
+	if secure.GetConfigForClient != nil {
+		if _, problems := secure.GetConfigForClient(nil); problems != nil {
+			return fmt.Errorf("%w; cannot load %w", err, problems)
+		}
+	}
+	return err
 }

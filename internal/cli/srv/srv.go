@@ -11,15 +11,15 @@ package srv
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 )
 
 const (
@@ -89,17 +89,12 @@ func (q *Query) service(ctx context.Context, service, scheme string) (out []Endp
 
 // keepProven returns the endpoints that have a certificate for the domain.
 func (q *Query) keepProven(ctx context.Context, found []Endpoint) (out []Endpoint, err error) {
-	config := &tls.Config{ServerName: q.Domain, MinVersion: tls.VersionTLS12}
-	if q.CAFile != "" {
-		content, err := os.ReadFile(q.CAFile)
-		if err != nil {
-			return nil, err
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(content) {
-			return nil, fmt.Errorf("%s contains no PEM certificate", q.CAFile)
-		}
+	loader, err := tlsfiles.New(tlsfiles.Files{CA: q.CAFile}, tlsfiles.Options{Lenient: true, Log: q.Log})
+	if err != nil {
+		return nil, err
 	}
+	config := loader.Current().ClientConfig(false)
+	config.ServerName = q.Domain
 	for _, e := range found {
 		if err := prove(ctx, config, e); err != nil {
 			q.Log.Warn("failed to validate discovered endpoint", "srv-server", q.Domain, "endpoint", e.URL, "error", err.Error())

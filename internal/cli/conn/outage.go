@@ -1,0 +1,69 @@
+package conn
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/base/redial"
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// Reloading returns a configuration whose client uses the current TLS files for each connection.
+// The client's Dial then ignores the scheme http.
+func Reloading(config clientv3.Config) clientv3.Config {
+	if secure := Transport(config.TLS, config.Endpoints); secure != nil {
+		config.DialOptions = append(slices.Clip(config.DialOptions), redial.Credentials(func() *tls.Config { return Latest(secure) }))
+	}
+	return config
+}
+
+// NewOutageLog returns a reporter that writes to a command's standard error.
+func NewOutageLog(w io.Writer) *redial.Reporter {
+	return &redial.Reporter{
+		Failed:    func(cause string) { fmt.Fprintf(w, "holdfast: %s; retrying\n", cli.Visible(cause)) },
+		Recovered: func() { fmt.Fprintln(w, "holdfast: connected again") },
+	}
+}
+
+// OpenLasting is OpenWith for a command that outlasts its connections. The session is Reloading, and reports why it
+// can't reconnect.
+func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages *redial.Reporter) (*Session, error) {
+	s, err := f.OpenWith(ctx, Reloading(config))
+	if err == nil {
+		go redial.Watch(s.Context, s.ActiveConnection(), func(ctx context.Context) error { return Unreachable(ctx, config) }, outages)
+	}
+	return s, err
+}
+
+// unreachableAfter is how long Unreachable waits for an endpoint.
+const unreachableAfter = 2 * time.Second
+
+// Unreachable returns the fault of each endpoint, or nil if any endpoint is usable.
+func Unreachable(ctx context.Context, config clientv3.Config) error {
+	ctx, cancel := context.WithTimeout(ctx, unreachableAfter)
+	defer cancel()
+	faults := make([]error, len(config.Endpoints))
+	var work sync.WaitGroup
+	for i, e := range config.Endpoints {
+		work.Go(func() {
+			d := &Diagnosis{Endpoint: e, Secure: Transport(config.TLS, config.Endpoints), Hasty: true}
+			if faults[i] = d.Try(ctx); faults[i] == nil {
+				cancel()
+			} else if ctx.Err() != nil {
+				faults[i] = d.NoAnswer()
+			}
+		})
+	}
+	if work.Wait(); slices.Contains(faults, nil) {
+		return nil
+	}
+	return errors.Join(faults...)
+}
