@@ -113,6 +113,7 @@ type doctor struct {
 	found  []finding
 	rows   []memberStatus // of the cluster
 	pages  []metricsPage
+	doubts []string // see reportDoubts
 }
 
 func (d *doctor) examine(ctx context.Context) {
@@ -122,6 +123,7 @@ func (d *doctor) examine(ctx context.Context) {
 	d.checkMemory()
 	d.checkCertificates()
 	d.checkCluster(ctx)
+	d.reportDoubts()
 	d.checkWriteVolume()
 	d.checkRecovery()
 }

@@ -63,16 +63,26 @@ func (d *doctor) checkTLSFiles(t server.TLS, plane certcheck.Plane, now time.Tim
 		case c.Certain:
 			report(levelWarning, reason.CertificateUnusable, c.Failure, advice.For(reason.CertificateUnusable))
 		case plane.Peer: // clients often have other CAs and names
-			report(levelNotice, reason.CertificateUnusable, c.Failure, "correct the files, unless the peers trust other CAs than this member, or connect through a proxy")
+			d.doubts = append(d.doubts, c.Failure)
 		}
 	}
 }
 
-// hasReported reports whether a warning or problem about a certificate already has the beginning of text. A member's own
+// reportDoubts reports the failed checks of peer certificates that may not matter, unless the member has warned of them.
+func (d *doctor) reportDoubts() {
+	for _, text := range d.doubts {
+		if !slices.ContainsFunc(d.found, func(f finding) bool { return strings.HasPrefix(f.Found, cli.Visible(text)) }) {
+			d.addCoded(levelNotice, "certificate", reason.Condition{Code: reason.CertificateUnusable, Text: text},
+				"correct the files, unless the peers trust other CAs than this member, or connect through a proxy")
+		}
+	}
+}
+
+// hasReported reports whether a finding about a certificate already has the beginning of text. A member's own
 // report adds the consequences to the same words.
 func (d *doctor) hasReported(text string) bool {
 	return slices.ContainsFunc(d.found, func(f finding) bool {
-		return f.About == "certificate" && (f.Level == levelWarning || f.Level == levelProblem) && strings.HasPrefix(cli.Visible(text), f.Found)
+		return f.About == "certificate" && strings.HasPrefix(cli.Visible(text), f.Found)
 	})
 }
 

@@ -78,7 +78,7 @@ func TestDoctorChecksTLSFiles(t *testing.T) {
 	good, otherKey := issue("good", "10.0.0.1", true), issue("key", "10.0.0.1", true)
 	otherKey.KeyFile = good.KeyFile
 	for want, files := range map[string]server.TLS{
-		`^ok `:                       good,
+		`\Aok .*\n\z`:                       good,
 		`^problem .*does not match`:  otherKey,
 		`^warning .*clientAuth`:      issue("usage", "10.0.0.1", false),
 		`^notice .*https://10.0.0.1`: issue("address", "10.0.0.9", true),
@@ -87,7 +87,8 @@ func TestDoctorChecksTLSFiles(t *testing.T) {
 		d := &doctor{out: &cli.Printer{W: &text}, flags: &conn.ClientFlags{}}
 		d.config.PeerTLS, d.config.InitialAdvertisePeerURLs = files, "https://10.0.0.1:2380"
 		d.checkCertificates()
-		if !regexp.MustCompile(want).Match(text.Bytes()) {
+		d.reportDoubts()
+		if !regexp.MustCompile("(?m)" + want).Match(text.Bytes()) {
 			t.Errorf("want %s: %s", want, &text)
 		}
 	}

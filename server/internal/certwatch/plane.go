@@ -81,7 +81,7 @@ func (p *Plane) examine(now time.Time) (warnings []reason.Condition, files []rea
 		failures = p.refusals()
 	}
 	for _, failure := range failures {
-		warn(reason.CertificateUnusable, "%s; open connections continue, but new connections and a restart would fail", failure)
+		warn(reason.CertificateUnusable, "%s; open connections continue, but new connections would fail, as after a restart", failure)
 	}
 	for _, e := range p.Expiries(set, p.hasVerified) {
 		if now.After(e.Cert.NotAfter) {
