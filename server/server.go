@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/certwatch"
 	"github.com/holdfast-db/holdfast/server/internal/front"
+	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/member"
 	"github.com/holdfast-db/holdfast/server/internal/memguard"
@@ -218,6 +219,9 @@ func (s *Server) becomeReady() {
 	s.front.Serve()
 	s.log.Info("ready to serve client requests", "member-id", settings.Hex(s.settings.Member))
 	s.readyOnce.Do(func() { close(s.ready) })
+	if s.started.HadData {
+		identity.Finder{Settings: s.settings, Log: s.log}.CheckListed(s.member.Members())
+	}
 }
 
 // MemberID returns this member's id.

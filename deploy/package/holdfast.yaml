@@ -20,7 +20,7 @@ initial-advertise-peer-urls: http://localhost:2380
 
 # For three members, set each machine's own name and URLs above (such as https://10.0.0.1:2379 and
 # https://10.0.0.1:2380), and the same two lines below on all machines. They bootstrap the cluster at the first start.
-# Keep them afterwards, because a member that has lost its disk uses them to find its peers.
+# Keep them current afterwards, because a member that has lost its disk uses them to find its peers.
 #initial-cluster: n1=https://10.0.0.1:2380,n2=https://10.0.0.2:2380,n3=https://10.0.0.3:2380
 #initial-cluster-token: my-cluster
 
@@ -39,6 +39,8 @@ initial-advertise-peer-urls: http://localhost:2380
 #  key-file: /etc/holdfast/peer.key
 #  trusted-ca-file: /etc/holdfast/ca.crt
 #  client-cert-auth: true
+#client-crl-file: /etc/holdfast/revoked.crl
+#peer-crl-file: /etc/holdfast/revoked.crl
 
 # Health probes and metrics without TLS, for a monitoring system.
 #listen-metrics-urls: http://localhost:2381

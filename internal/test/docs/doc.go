@@ -26,6 +26,10 @@
 // The blocks of docs/tutorial.md and docs/recovery.md instead share one shell. There, a text block directly after an
 // sh block must match the output of the last command, apart from IDs, numbers and roles.
 //
+// The numbered procedures of docs/operate.md, docs/tls.md and docs/upgrade.md share one shell too (production_test.go).
+// That shell plays the workstation. Each machine is a loopback address and a directory, and testdata/machines.sh replaces
+// ssh, scp, apt and systemctl. A numbered step that begins with a link, and has no block, runs the linked section.
+//
 // Commands that need more than Go and curl run only with -languages, as in `make examples`:
 //
 //	go test -count=1 ./internal/test/docs -languages go,curl,python,node,java

@@ -22,12 +22,16 @@ type step struct{ commands, shown string }
 
 var stepBlocks = regexp.MustCompile("(?ms)^ *```sh\n(.*?)\n *```\n(?:```text\n(.*?)^```)?")
 
-func readSteps(t *testing.T, page string) (steps []step) {
+func readSteps(t *testing.T, page string) []step {
 	text, err := os.ReadFile(filepath.Join(root, page))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range stepBlocks.FindAllStringSubmatch(string(text), -1) {
+	return blocksOf(string(text))
+}
+
+func blocksOf(text string) (steps []step) {
+	for _, m := range stepBlocks.FindAllStringSubmatch(text, -1) {
 		steps = append(steps, step{m[1], m[2]})
 	}
 	return steps
@@ -39,6 +43,8 @@ type session struct {
 	t      *testing.T
 	input  io.Writer
 	output proc.Output
+	// localize replaces the addresses and paths of the pages in a pasted text.
+	localize func(string) string
 }
 
 // The shell prints these marks after a failed command, and after each pasted text.
@@ -46,6 +52,7 @@ const failedMark, doneMark = "<failed>\n", "<done>\n"
 
 func newSession(t *testing.T) *session {
 	s := &session{t: t, reader: &reader{ports: map[string]string{}, folder: t.TempDir()}}
+	s.localize = func(text string) string { return s.onThisMachine(t, text) }
 	cmd := exec.Command("bash")
 	cmd.Dir, cmd.SysProcAttr = s.folder, platform.ChildAttributes(0)
 	cmd.Env = []string{"PATH=" + filepath.Join(root, "bin") + string(filepath.ListSeparator) + os.Getenv("PATH"), "HOLDFAST_COMMAND_TIMEOUT=1m"}
@@ -74,7 +81,7 @@ func newSession(t *testing.T) *session {
 func (s *session) try(commands string) (output string) {
 	s.t.Helper()
 	start := len(s.output.String())
-	if _, err := fmt.Fprintf(s.input, "{ :\n%s\n} </dev/null; printf %q\n", s.onThisMachine(s.t, commands), doneMark); err != nil {
+	if _, err := fmt.Fprintf(s.input, "{ :\n%s\n} </dev/null; printf %q\n", s.localize(commands), doneMark); err != nil {
 		s.t.Fatal(err)
 	}
 	poll.Within(s.t, commandTimeout, func() error {
@@ -105,7 +112,7 @@ func (s *session) follow(st step) {
 	last := strings.LastIndex(st.commands, "\n") + 1
 	s.paste(st.commands[:last])
 	poll.Within(s.t, poll.Limit, func() error {
-		if got := s.try(st.commands[last:] + " || true"); !resembles(got, st.shown) {
+		if got := s.try(st.commands[last:] + " || true"); !resembles(got, s.localize(st.shown)) {
 			return fmt.Errorf("%s printed\n%s\nbut the page shows\n%s", st.commands[last:], got, st.shown)
 		}
 		return nil

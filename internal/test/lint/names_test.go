@@ -11,6 +11,7 @@ import (
 
 // elsewhere are files that documents and comments name and that are not in the project.
 var elsewhere = map[string]string{
+	"template.yaml":                  "written by the reader of docs/operate.md",
 	"/etc/holdfast/holdfast.yaml":    "installed by a package",
 	"api/etcdserverpb/rpc.proto":     "etcd's",
 	"api/v3rpc/rpctypes/error.go":    "etcd's",

@@ -1,0 +1,187 @@
+package docs
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+)
+
+const (
+	startCluster = "operate.md#start-a-cluster"
+	resetMember  = "operate.md#reset-a-member-that-started-alone"
+	useJWTs      = "tls.md#use-json-web-tokens"
+	addTLS       = "tls.md#add-tls-to-a-running-cluster"
+)
+
+// securedStages are the procedures of TestSecuredCluster, in order. follow is nil if the test only runs the steps.
+var securedStages = []struct {
+	section string
+	follow  func(*site, [][]step)
+}{
+	{"operate.md#add-a-member", nil},
+	{"operate.md#replace-a-failed-member", loseMachine},
+	{"operate.md#change-a-members-address", nil},
+	{"operate.md#remove-a-member", nil},
+	{"tls.md#renew-the-certificates", renewBeforeExpiry},
+	{"tls.md#rotate-the-ca", rotateCA},
+	{"tls.md#renew-the-certificates", renewAfterExpiry},
+	{"tls.md#revoke-a-certificate", revoke},
+	{"tls.md#rotate-the-jwt-key", rotateJWTKey},
+	{"upgrade.md#rollback", rollBack},
+	{"upgrade.md#rolling-upgrade", upgrade},
+}
+
+// TestSecuredCluster takes one cluster with TLS and authentication through the manual's procedures. After each
+// procedure, a member restarts and another member loses its disk, while a lock, a watch and a backup follower keep working.
+func TestSecuredCluster(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.7", "10.0.0.8")
+	formAfterFalseStart(s)
+	s.run(procedure(t, "tls.md#give-an-application-a-certificate")...)
+	s.run(procedure(t, "tls.md#authentication")...)
+	s.startClients("password", appFiles+" "+appPassword, rootPassword)
+	s.disturb()
+	for _, st := range securedStages {
+		began := time.Now()
+		t.Log("following", st.section)
+		if steps := procedure(t, st.section); st.follow != nil {
+			st.follow(s, steps)
+		} else {
+			s.run(steps...)
+		}
+		s.disturb()
+		t.Logf("%v, of which the restart and the wipe took %v", time.Since(began), s.disturbs)
+	}
+	s.paste("holdfast archive verify password-archive; test $(grep -c 'saved a base' password-follower.log) = 1") // so there is no gap
+}
+
+// formAfterFalseStart starts the cluster, although n3 has already run with the package's settings.
+func formAfterFalseStart(s *site) {
+	steps := procedure(s.t, startCluster)
+	s.paste("ssh root@10.0.0.3 'systemctl enable --now holdfast; systemctl stop holdfast'")
+	s.run(steps[:5]...) // up to the start of the members
+	s.await(`grep 'data belongs to a cluster of one' 10.0.0.3.log`)
+	s.await(`holdfast status --timeout 2s --endpoints https://10.0.0.3:2379 | grep -e --initial-cluster`)
+	s.run(procedure(s.t, resetMember)...)
+	s.run(steps[5:]...)
+}
+
+// loseMachine kills n3 as a follower: on a busy machine, an election can take so long that a watch gives up.
+func loseMachine(s *site, steps [][]step) {
+	s.await("holdfast move-leader n1")
+	s.paste("ssh root@10.0.0.3 'kill -9 $(<member.pid); while running; do sleep 0.05; done; rm member.pid'")
+	s.run(steps...)
+}
+
+// shortLived installs certificates that soon expire, with the first two steps of a renewal.
+func shortLived(s *site, steps [][]step, valid time.Duration) {
+	issue := strings.ReplaceAll(steps[0][0].commands, "--renew", fmt.Sprintf("--renew --valid-for %v", valid.Round(time.Second)))
+	s.run([]step{{commands: issue}}, steps[1])
+}
+
+// renewBeforeExpiry starts further clients with a certificate that is about to expire. These clients log in by
+// certificate, and need the renewed files for their next connection. The time that they get to start grows with the
+// machine's load.
+func renewBeforeExpiry(s *site, steps [][]step) {
+	valid := 5*time.Second + s.disturbs
+	expiry := time.Now().Add(valid)
+	shortLived(s, steps, valid)
+	s.keepApp()
+	s.startClients("certificate", appFiles, rootPassword)
+	s.run(steps...)
+	poll.Within(s.t, valid+poll.Limit, func() error {
+		if time.Now().Before(expiry) {
+			return errors.New("the certificates have not expired")
+		}
+		return nil
+	})
+	s.appRefused("expired")
+}
+
+// renewAfterExpiry lets all certificates expire first. Only open connections work until the renewal.
+func renewAfterExpiry(s *site, steps [][]step) {
+	shortLived(s, steps, 2*time.Second)
+	s.await("holdfast health 2>&1 | grep expired")
+	s.run(steps...)
+}
+
+// rotateCA restarts a member, and wipes another, also while the members trust both CAs.
+func rotateCA(s *site, steps [][]step) {
+	s.keepApp()
+	s.run(steps[:3]...)
+	s.disturb()
+	s.run(steps[3:]...)
+	s.appRefused("unknown authority")
+}
+
+func revoke(s *site, steps [][]step) {
+	s.keepApp()
+	s.run(steps...)
+	s.appRefused("revoked")
+}
+
+// rotateJWTKey first switches to JWTs. The clients must also work while two members have the new key, and the third has the old key.
+func rotateJWTKey(s *site, steps [][]step) {
+	s.run(procedure(s.t, useJWTs)...)
+	s.checkClients()
+	s.run(steps[0])
+	s.disturb()
+	s.run(steps[1:]...)
+}
+
+// rollBack installs the last release, so that the test ends with an upgrade from that release, and with data that it wrote.
+func rollBack(s *site, steps [][]step) {
+	released, err := proc.Released(s.t.Context(), proc.Releases[len(proc.Releases)-1])
+	if errors.Is(err, proc.ErrNoCommit) {
+		s.t.Skip("the earlier procedures have passed, but the upgrade can't run: ", err)
+	}
+	must(s.t, err)
+	must(s.t, os.Mkdir(s.path("previous"), 0o700))
+	must(s.t, os.Symlink(released, s.path("previous/holdfast_old_amd64.deb")))
+	s.run(steps...)
+	s.membersRun("previous/holdfast_old_amd64.deb")
+}
+
+func upgrade(s *site, steps [][]step) {
+	s.run(steps...)
+	s.membersRun("holdfast_new_amd64.deb")
+}
+
+// membersRun checks that every member's process runs the binary of a package.
+func (s *site) membersRun(deb string) {
+	s.t.Helper()
+	s.paste(fmt.Sprintf(`for host in $HOSTS; do test /proc/$(<machines/$host/member.pid)/exe -ef %s; done`, deb))
+}
+
+// TestAddTLS starts a cluster without TLS, and adds TLS while clients work.
+func TestAddTLS(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "10.0.0.1", "10.0.0.2", "10.0.0.3")
+	plaintext := strings.NewReplacer("https:", "http:", "export HOLDFAST_CACERT", "# ", "holdfast cert", "# ",
+		"client-transport", "# ", "peer-transport", "# ", "  trusted-ca-file", "# ", "client-crl", "# ", "peer-crl", "# ",
+		"tls/{ca.crt,revoked.crl,server.*,peer.*}", "", "ssh -n", "# ")
+	for _, blocks := range procedure(t, startCluster) {
+		for _, block := range blocks {
+			s.follow(step{plaintext.Replace(block.commands), plaintext.Replace(block.shown)})
+		}
+	}
+	s.startClients("plaintext", "", "")
+	steps := procedure(t, addTLS)
+	s.run(steps[:3]...) // the members have certificates
+	s.disturb()
+	s.run(steps[3]) // the peers use TLS
+	s.disturb()
+	s.run(steps[4]) // the application has a certificate
+	s.startClients("certificate", appFiles+" HOLDFAST_ENDPOINTS=${HOLDFAST_ENDPOINTS//http:/https:}", "")
+	s.paste("kill $(<plaintext.pids)")
+	s.clients = s.clients[1:]
+	s.run(steps[5:]...)
+	s.disturb()
+	s.paste(`for host in $HOSTS; do ssh root@$host holdfast health --endpoints http://$host:2379 && false; done`) // plaintext is refused
+}
