@@ -206,6 +206,10 @@ func (n *Node) becomeLeader() {
 	if n.writer.durable.Term != n.term {
 		panic(fmt.Sprintf("raft: became leader before term %d was durable", n.term))
 	}
+	if n.peerReports.lacksCommitted(n.log.end()) { // reported during the campaign, so a voter may have lost its disk
+		n.becomeFollower(n.term, 0, ReasonLogBehind, 0)
+		return
+	}
 	n.leaveRole()
 	n.role = Leader
 	n.setLeader(n.cfg.ID)

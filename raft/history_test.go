@@ -108,6 +108,21 @@ func TestVotesRespectPeersCommitIndex(t *testing.T) {
 	}
 }
 
+// Member 2 has lost its disk's newest entries, so it grants every vote. Member 3 reports during the campaign.
+func TestReportEndsACampaign(t *testing.T) {
+	for commit, want := range map[EntryID]Role{{2, 9}: Leader, {2, 20}: Follower} {
+		n := witness(t, nil)
+		n.Campaign()
+		n.Receive(Message{Type: RequestPreVoteReply, From: 2, To: 1, Incarnation: 102, Term: 3})
+		n.Persisted(n.Output(Credit{Persist: true}).Persist.Write)
+		n.Report(PeerReport{ID: 3, Commit: commit})
+		n.Receive(Message{Type: RequestVoteReply, From: 2, To: 1, Incarnation: 102, Term: 3})
+		if n.Role() != want {
+			t.Errorf("after a report of commit %v: %v, want %v", commit, n.Role(), want)
+		}
+	}
+}
+
 func TestExcludedMemberStaysOutOfElections(t *testing.T) {
 	ahead := Message{Incarnation: 102, LogEnd: EntryID{2, 20}}
 	for name, lift := range map[string]func(*Node){
