@@ -60,15 +60,12 @@ func newCluster(ctx context.Context, f *conn.Flags, log io.Writer) (*cluster, er
 	}
 	c := &cluster{flags: f, config: config, outages: conn.NewOutageLog(log)}
 	config.Context, c.close = context.WithCancel(ctx)
-	config.TLS = conn.Transport(config.TLS, config.Endpoints)
 	config.DialOptions = []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{ // gRPC's own pauses outlast a lease
 		Backoff:           backoff.Config{BaseDelay: retryAfter, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 		MinConnectTimeout: config.DialTimeout,
 	}), grpc.WithChainUnaryInterceptor(c.noteRejection)}
-	config = conn.Reloading(config)
-	for _, endpoint := range c.config.Endpoints {
-		config.Endpoints = []string{endpoint}
-		c.members = append(c.members, &member{config: config, turn: make(chan struct{}, 1)})
+	for _, endpoint := range config.Endpoints {
+		c.members = append(c.members, &member{config: conn.Reloading(conn.ForEndpoint(config, endpoint)), turn: make(chan struct{}, 1)})
 	}
 	return c, nil
 }
@@ -145,7 +142,11 @@ func (c *cluster) diagnose(ctx context.Context) {
 	c.diagnosing.Lock()
 	defer c.diagnosing.Unlock()
 	for pause := time.Duration(0); c.started.Load() && sleep(ctx, pause); {
-		switch err := conn.Unreachable(ctx, c.config); {
+		var clients []clientv3.Config
+		for _, m := range c.members {
+			clients = append(clients, m.config)
+		}
+		switch err := conn.Unreachable(ctx, clients...); {
 		case err == nil: // the cluster is slow or has no quorum
 			c.outage.Store(nil)
 			pause = pollEvery

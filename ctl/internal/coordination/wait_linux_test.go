@@ -44,6 +44,12 @@ func TestWaitIsLimited(t *testing.T) {
 	}
 }
 
+// A cluster that moves to TLS has endpoints with both schemes.
+func TestEachEndpointKeepsItsScheme(t *testing.T) {
+	f := start(t, 1)
+	f.run("lock l --endpoints https://127.0.0.1:0,http://"+f.Addr(0), "true").exits(0)
+}
+
 func TestContradictoryFlags(t *testing.T) {
 	for args, text := range map[string]string{
 		"lock l --wait 1 --no-wait -- true": "contradicts",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -46,15 +47,30 @@ func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages
 // unreachableAfter is how long Unreachable waits for an endpoint.
 const unreachableAfter = 2 * time.Second
 
-// Unreachable returns the fault of each endpoint, or nil if any endpoint is usable.
-func Unreachable(ctx context.Context, config clientv3.Config) error {
+// ForEndpoint returns the configuration of a client of only one of config's endpoints. Such a client follows its own
+// endpoint's scheme, whereas a client of several endpoints follows the first scheme.
+func ForEndpoint(config clientv3.Config, endpoint string) clientv3.Config {
+	if strings.HasPrefix(endpoint, "http://") || strings.HasPrefix(endpoint, "https://") {
+		config.Endpoints = []string{endpoint}
+	}
+	config.TLS, config.Endpoints = Transport(config.TLS, config.Endpoints), []string{endpoint}
+	return config
+}
+
+// Unreachable returns the fault of each endpoint of the clients, or nil if any endpoint is usable.
+func Unreachable(ctx context.Context, clients ...clientv3.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, unreachableAfter)
 	defer cancel()
-	faults := make([]error, len(config.Endpoints))
+	var diagnoses []*Diagnosis
+	for _, config := range clients {
+		for _, e := range config.Endpoints {
+			diagnoses = append(diagnoses, &Diagnosis{Endpoint: e, Secure: Transport(config.TLS, config.Endpoints), Hasty: true})
+		}
+	}
+	faults := make([]error, len(diagnoses))
 	var work sync.WaitGroup
-	for i, e := range config.Endpoints {
+	for i, d := range diagnoses {
 		work.Go(func() {
-			d := &Diagnosis{Endpoint: e, Secure: Transport(config.TLS, config.Endpoints), Hasty: true}
 			if faults[i] = d.Try(ctx); faults[i] == nil {
 				cancel()
 			} else if ctx.Err() != nil {
