@@ -92,6 +92,9 @@ func (p *certPlan) copyAuthority() error {
 		if fileExists(filepath.Join(filepath.Dir(target), "ca.key")) {
 			return fmt.Errorf("%s has its own CA, %s, which differs from --ca: omit --ca, or name another directory", p.dir, target)
 		}
+		if isLink(path) {
+			return fmt.Errorf("%s is a link to another CA's certificate, %s, which others may use: remove the link", path, target)
+		}
 		p.printWarning("%s was the certificate of another CA: install new certificates only once the cluster trusts their CA", path)
 	}
 	p.files = append(p.files, pki.File{Path: path, Content: pki.Encode(p.trusted), Mode: 0o644})
@@ -145,7 +148,7 @@ func (p *certPlan) addRevoked() error {
 		if err != nil {
 			return err
 		}
-		if !pki.Issued(p.authority.Cert, certs[0]) {
+		if certs = leafFirst(certs); !pki.Issued(p.authority.Cert, certs[0]) {
 			return fmt.Errorf("%s was not signed by %s: pass its issuer's directory as --ca", file, p.caPath("ca.crt"))
 		}
 		revoked = append(revoked, certs[0])

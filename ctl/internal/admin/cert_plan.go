@@ -139,15 +139,21 @@ func (p *certPlan) leaves() (leaves []certLeaf, err error) {
 			if leaf.old, err = tlsfiles.ReadCertificates(leaf.certFile); err != nil {
 				return nil, fmt.Errorf("%w; make the file readable, restore the file, or remove it and create the certificate without --renew", err)
 			}
-			if i := slices.IndexFunc(leaf.old, func(c *x509.Certificate) bool { return !c.IsCA }); i > 0 { // exports have no fixed order
-				leaf.old = slices.Concat(leaf.old[i:i+1], leaf.old[:i], leaf.old[i+1:])
-			}
+			leaf.old = leafFirst(leaf.old)
 		}
 		if leaf.old != nil || l.create {
 			leaves = append(leaves, leaf)
 		}
 	}
 	return leaves, nil
+}
+
+// leafFirst reorders a chain, because exports have no fixed order.
+func leafFirst(chain []*x509.Certificate) []*x509.Certificate {
+	if i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return !c.IsCA }); i > 0 {
+		return slices.Concat(chain[i:i+1], chain[:i], chain[i+1:])
+	}
+	return chain
 }
 
 // keep refuses flags that contradict an existing certificate. Other faults are only warnings, because
@@ -184,6 +190,9 @@ func (p *certPlan) issue(leaf certLeaf) (err error) {
 	}
 	if pki.SamePath(leaf.keyFile, p.caPath("ca.key")) {
 		return fmt.Errorf("%s is the CA's key, which must not be replaced: remove the link", leaf.keyFile)
+	}
+	if target, err := filepath.EvalSymlinks(leaf.keyFile); err == nil && isLink(leaf.keyFile) && !isLink(leaf.certFile) {
+		return fmt.Errorf("%s is a link to %s, which another certificate may need: remove the link, or link %s too", leaf.keyFile, target, leaf.certFile)
 	}
 	var pair *pki.Pair
 	if leaf.old == nil {
@@ -287,6 +296,11 @@ func hostsBeyond(hosts, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
 		return slices.ContainsFunc(others, func(other string) bool { return strings.EqualFold(host, other) })
 	})
+}
+
+func isLink(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }
 
 // fileExists is also true for a broken link and for a path that this user can't examine, so that reading reports the fault.

@@ -221,12 +221,24 @@ func TestCertRefusesBeforeItWrites(t *testing.T) {
 			write("tls/peer.crt", string(certOK(os.ReadFile("tls/peer.crt")))+string(certOK(os.ReadFile("tls/peer.key"))))(ca)
 		}},
 		{"tls --renew", "no file was changed", func(foreign) { link("gone/peer.key", "tls/peer.key") }},
-		{"tls --renew", "are the same file", func(foreign) { link("server.key", "tls/peer.key") }},
+		{"tls --renew", "is a link to", func(foreign) { link("server.key", "tls/peer.key") }},
+		{"tls --renew", "are the same file", func(foreign) { link("server.crt", "tls/peer.crt") }},
 		{"tls --renew", "is the CA's key", func(foreign) { link("ca.key", "tls/peer.key") }},
 		{"app --ca other --renew", "has its own CA", func(foreign) {
 			succeeds(t, "cert", "app", "--ca", "tls", "--user", "app")
 			link("../tls/ca.crt", "app/ca.crt")
 			other.save("other/ca")
+		}},
+		{"app --ca other --renew", "is a link to another CA's", func(foreign) {
+			succeeds(t, "cert", "app", "--ca", "tls", "--user", "app")
+			link("../tls/ca.crt", "app/ca.crt")
+			fileOK(os.Remove("tls/ca.key"))
+			other.save("other/ca")
+		}},
+		{"app --ca tls --user app", "another certificate may need", func(foreign) {
+			succeeds(t, "cert", "app", "--ca", "tls", "--user", "app")
+			fileOK(os.Remove("app/client.crt"))
+			link("../tls/peer.key", "app/client.key")
 		}},
 		{"tls --hosts 10.0.0.1,10.0.0.7", "doesn't list 10.0.0.7: add --renew", nil},
 		{"tls --user bob", `is for the user "root"`, func(foreign) { succeeds(t, "cert", "tls") }},
