@@ -74,10 +74,10 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 	var secure *tls.Config
 	if source != nil {
 		secure = source.Server()
-		p.work.Go(func() { tlsfiles.Follow(p.ctx.Done(), func() { source.Files() }) })
+		go tlsfiles.Follow(p.ctx.Done(), func() { source.Files() }) // Stop must not wait for a hung file
 	}
 	if config.MembersFiles != (MembersFiles{}) {
-		p.work.Go(func() { tlsfiles.Follow(p.ctx.Done(), func() { membersTLS() }) })
+		go tlsfiles.Follow(p.ctx.Done(), func() { membersTLS() })
 	}
 	p.port = newPort(l, secure, &p.config)
 	stopped := context.AfterFunc(ctx, p.cancel) // while Start waits for members

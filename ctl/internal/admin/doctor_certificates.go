@@ -28,7 +28,7 @@ func (d *doctor) checkCertificates() {
 		d.flags.TLS.Cert, d.flags.TLS.CACert,
 	}
 	for i, file := range files {
-		if file != "" && !slices.Contains(files[:i], file) {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !slices.Contains(files[:i], file) { // a pipe can be read only once
 			d.checkCertificate(file, now)
 		}
 	}

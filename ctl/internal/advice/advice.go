@@ -87,10 +87,11 @@ var ByCode = map[reason.Code]string{
 	reason.BootstrappedAlone: "to keep this member's data: holdfast member add for each other member, which must start with an empty data directory" +
 		"\nto join the others instead: stop the member and run " + SetAside + "\nif the member is meant to be alone: remove the others from --initial-cluster",
 
-	reason.CertificateExpires:  renew,
-	reason.CertificateExpired:  "restart no member yet; " + renew,
-	reason.CertificateUnusable: "restart no member yet; install correct files, or the previous files again. A new CA must be trusted everywhere before its certificates are installed",
-	reason.TLSReloadFailed:     "don't restart the member yet; correct the file, which the member then loads automatically",
+	reason.CertificateExpires: renew,
+	reason.CertificateExpired: "restart no member yet; " + renew,
+	reason.CertificateUnusable: "restart no member yet; install correct files, or the previous files again. A new CA must be trusted everywhere before its certificates are installed" +
+		"\nif you changed the CA or name on purpose, and clients and peers accept the change: a restart ends the warning",
+	reason.TLSReloadFailed: "don't restart the member yet; correct the file, which the member then loads automatically",
 }
 
 // For returns the next step for a reason code.

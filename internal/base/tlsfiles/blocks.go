@@ -93,11 +93,13 @@ func splitPEM(text string) (blocks []block) {
 		body.Reset()
 	}
 	noEnd := errors.New("the PEM block has no END line")
+	someUnindented := strings.Contains("\n"+text, "\n-----BEGIN ")
 	for n, line := range strings.Split(text, "\n") {
 		if strings.HasPrefix(strings.TrimSpace(line), "#") {
 			continue
 		}
-		prefixed := false // other text may be meant to disable a block, so the block is not used
+		// Other text, or the indentation of only some blocks, may be meant to disable a block, so the block is not used.
+		prefixed := someUnindented && strings.TrimLeft(line, " \t") != line
 		for i, piece := range strings.Split(line, "-----") {
 			word, label, _ := strings.Cut(piece, " ")
 			switch {
@@ -107,7 +109,7 @@ func splitPEM(text string) (blocks []block) {
 				}
 				open = &block{label: label, line: n + 1}
 				if prefixed {
-					open.err = errors.New("other text precedes BEGIN")
+					open.err = errors.New("other text or indentation precedes BEGIN")
 				}
 			case i > 0 && word == "END" && open == nil:
 				blocks = append(blocks, block{label: label, line: n + 1, err: errors.New("the PEM block has no BEGIN line")})

@@ -20,6 +20,9 @@ const (
 	readEvery   = time.Minute     // finds changes that keep a file's identity, size, mode and time
 )
 
+// writerWait is how long a named pipe may have no writer. Tests shorten it.
+var writerWait = 10 * time.Second
+
 // file caches the content of a path.
 type file struct {
 	path     string
@@ -71,13 +74,17 @@ func (f *file) read() ([]byte, error) {
 	case f.info.Size() > f.bytesMax:
 		return nil, tooLarge
 	}
-	opened, err := os.OpenFile(f.path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe without a writer is empty
+	opened, err := os.OpenFile(f.path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a blocking open of a pipe has no end
 	if err != nil {
 		return nil, err
 	}
 	defer opened.Close()
 	_ = opened.SetReadDeadline(time.Now().Add(pipeTimeout)) // fails for a regular file
 	content, err := io.ReadAll(io.LimitReader(opened, f.bytesMax+1))
+	for began := time.Now(); f.pipe && err == nil && len(content) == 0 && time.Since(began) < writerWait; {
+		time.Sleep(20 * time.Millisecond) // a pipe without a writer is empty
+		content, err = io.ReadAll(io.LimitReader(opened, f.bytesMax+1))
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -3,11 +3,15 @@ package tlsfiles
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 )
 
 func TestDevicesAndIdlePipesAreRefused(t *testing.T) {
+	defer func(old time.Duration) { writerWait = old }(writerWait)
+	writerWait = 0
 	f := someFiles(t)
 	l, _ := load(t, f)
 	if err := os.Remove(f.CA); err != nil {
@@ -23,6 +27,17 @@ func TestDevicesAndIdlePipesAreRefused(t *testing.T) {
 		if _, err := New(Files{CA: path}, Options{}); !says(err, want) {
 			t.Errorf("%s: %v, want %q", path, err, want)
 		}
+	}
+}
+
+func TestPipeWaitsForItsWriter(t *testing.T) {
+	path, ca := filepath.Join(t.TempDir(), "ca"), fixture(t, "ca.crt")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(100*time.Millisecond, func() { _ = os.WriteFile(path, []byte(ca), 0o600) })
+	if _, err := New(Files{CA: path}, Options{}); err != nil {
+		t.Error(err)
 	}
 }
 

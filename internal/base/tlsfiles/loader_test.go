@@ -94,7 +94,8 @@ func TestInvalidCAAmongValidCAs(t *testing.T) {
 	}{
 		{invalidCertificate + ca, false, "line 1: x509: malformed certificate"},
 		{invalidCertificate + ca, true, ""},
-		{"\ufeff" + invalidCertificate + ca, false, ""}, // encoding/pem skips the block
+		{"\ufeff" + invalidCertificate + ca, false, ""},                  // encoding/pem skips the block
+		{fixture(t, "trusted.crt") + fixture(t, "other.crt"), false, ""}, // trusted only for servers
 	} {
 		l, err := New(Files{CA: tempFile(t, c.content)}, Options{Lenient: c.lenient})
 		if !says(err, c.err) || err == nil && len(l.Current().Warnings) != 1 {

@@ -63,14 +63,14 @@ func outcome(object string, found int, faults []error) error {
 	return nil
 }
 
-// parseCertificates returns no certificate if strict is set and a standard block is invalid.
+// parseCertificates returns no certificate if strict is set and a standard block is invalid. strict is for a listener's CAs.
 func parseCertificates(content []byte, strict bool) (certs []*x509.Certificate, err error) {
 	var faults []error
 	for _, b := range splitBlocks(content) {
 		if b.is("KEY", "PARAMETERS", "CRL", "REQUEST") {
 			continue
 		}
-		found, err := b.certificates()
+		found, err := b.certificates(strict)
 		if err != nil && strict && b.label == "CERTIFICATE" && b.standard(content) {
 			return nil, b.fault(err)
 		}
@@ -82,7 +82,7 @@ func parseCertificates(content []byte, strict bool) (certs []*x509.Certificate, 
 	return certs, outcome("certificate", len(certs), faults)
 }
 
-func (b block) certificates() ([]*x509.Certificate, error) {
+func (b block) certificates(forClients bool) ([]*x509.Certificate, error) {
 	var pkcs7 struct { // RFC 2315 §9.1; Windows also labels it CERTIFICATE
 		Type   asn1.ObjectIdentifier
 		Signed struct {
@@ -96,7 +96,7 @@ func (b block) certificates() ([]*x509.Certificate, error) {
 	case b.err != nil:
 		return nil, b.err
 	case b.label == "TRUSTED CERTIFICATE":
-		return parseTrusted(b.der)
+		return parseTrusted(b.der, forClients)
 	case !slices.Contains([]string{"", "CERTIFICATE", "X509 CERTIFICATE", "PKCS7"}, b.label):
 		return nil, fmt.Errorf("unknown PEM label %.40q", b.label)
 	case decodes(b.der, &pkcs7):
@@ -115,8 +115,8 @@ func decodes(der []byte, into any) bool {
 }
 
 // parseTrusted reads OpenSSL's certificate with trust settings. System bundles also use this format
-// for distrusted CAs, so the settings must permit TLS.
-func parseTrusted(der []byte) ([]*x509.Certificate, error) {
+// for distrusted CAs, so the settings must permit the verification of clients, or else of servers.
+func parseTrusted(der []byte, forClients bool) ([]*x509.Certificate, error) {
 	var cert asn1.RawValue
 	var settings struct {
 		Trust  []asn1.ObjectIdentifier `asn1:"optional"`
@@ -129,11 +129,14 @@ func parseTrusted(der []byte) ([]*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	forTLS := func(use asn1.ObjectIdentifier) bool { // serverAuth, clientAuth, any
-		return slices.Contains([]string{"1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2", "2.5.29.37.0"}, use.String())
+	const anyUsage = "2.5.29.37.0"
+	usage, role := "1.3.6.1.5.5.7.3.1", "servers"
+	if forClients {
+		usage, role = "1.3.6.1.5.5.7.3.2", "clients"
 	}
+	forTLS := func(use asn1.ObjectIdentifier) bool { return use.String() == usage || use.String() == anyUsage }
 	if slices.ContainsFunc(settings.Reject, forTLS) || len(settings.Trust) > 0 && !slices.ContainsFunc(settings.Trust, forTLS) {
-		return nil, errors.New("the certificate's trust settings exclude TLS")
+		return nil, errors.New("the certificate's trust settings exclude TLS " + role)
 	}
 	return x509.ParseCertificates(cert.FullBytes)
 }

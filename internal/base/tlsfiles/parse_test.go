@@ -89,7 +89,8 @@ func TestCertificateFormats(t *testing.T) {
 
 		"distrusted":       {fixture(t, "rejected.crt") + b, "leaf", "line 1: the certificate's trust settings exclude TLS"},
 		"only for mail":    {fixture(t, "mail.crt") + b, "leaf", "exclude TLS"},
-		"disabled by hand": {"//" + a + b, "leaf", "other text precedes BEGIN"},
+		"disabled by hand": {"//" + a + b, "leaf", "precedes BEGIN"},
+		"one is indented":  {strings.ReplaceAll("\n"+a, "\n", "\n  ") + "\n" + b, "leaf", "precedes BEGIN"},
 		"renamed":          {strings.ReplaceAll(a, "CERTIFICATE", "OLD CERTIFICATE") + b, "leaf", "unknown PEM label"},
 		"cut off":          {a + b[:100], "ca", "no END line"},
 		"cut off inside":   {a[:100] + "\n" + b, "leaf", "line 1: the PEM block has no END line"},

@@ -81,7 +81,7 @@ func (p *Plane) examine(now time.Time) (warnings []reason.Condition, files []rea
 		failures = p.refusals()
 	}
 	for _, failure := range failures {
-		warn(reason.CertificateUnusable, "%s; open connections continue, but new connections would fail, as after a restart", failure)
+		warn(reason.CertificateUnusable, "%s; open connections continue, but new connections may fail, as after a restart", failure)
 	}
 	for _, e := range p.Expiries(set, p.hasVerified) {
 		if now.After(e.Cert.NotAfter) {
@@ -103,8 +103,10 @@ func (p *Plane) failedChecks(set *tlsfiles.Set, now time.Time) (failures []strin
 	for _, c := range p.Checks(set, now) {
 		if c.Failure == "" {
 			p.passed[c.Name] = true
-		} else if c.Certain || p.passed[c.Name] {
+		} else if c.Certain {
 			failures = append(failures, c.Failure)
+		} else if p.passed[c.Name] {
+			failures = append(failures, c.Failure+", unlike earlier files")
 		}
 	}
 	return failures

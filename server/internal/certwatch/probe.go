@@ -13,7 +13,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 )
 
-const probeTimeout = 3 * time.Second
+const (
+	probeTimeout = 3 * time.Second
+	// probePause limits the handshakes that requests for the member's report can cause.
+	probePause = 2 * time.Second
+)
 
 // Peers lets the Watcher try the peer files on new connections.
 type Peers struct {
@@ -23,10 +27,11 @@ type Peers struct {
 	Connect func(ctx context.Context, peerURL string) error
 }
 
-// probe is the last conclusive result of a new connection to one peer.
+// probe is the state of the attempts to connect to one peer.
 type probe struct {
-	files   *tlsfiles.Set
-	refusal error
+	files   *tlsfiles.Set // of the last conclusive attempt
+	refusal error         // its result
+	failed  time.Time     // when the last attempt was refused or inconclusive
 }
 
 // probe connects to each peer that has not accepted the current files yet, and reports whether there is news. A peer that
@@ -38,12 +43,16 @@ func (p *Plane) probe(peers *Peers) (changed bool) {
 		if !known {
 			last.files = p.first
 		}
-		if last.files != set || last.refusal != nil {
+		if (last.files != set || last.refusal != nil) && time.Since(last.failed) >= probePause {
 			ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
-			if err := peers.Connect(ctx, url); !inconclusive(err) {
-				last, changed = probe{set, err}, true
-			}
+			err := peers.Connect(ctx, url)
 			cancel()
+			if !inconclusive(err) {
+				last.files, last.refusal, changed = set, err, true
+			}
+			if err != nil {
+				last.failed = time.Now()
+			}
 		}
 		probes[url] = last
 	}

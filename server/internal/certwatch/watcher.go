@@ -21,7 +21,7 @@ import (
 
 const (
 	// reportWait is how long Report waits for a check. A stalled disk or peer must not block metrics.
-	reportWait = time.Second
+	reportWait = 500 * time.Millisecond
 	// logInterval is how often the log repeats a warning that still holds.
 	logInterval = 24 * time.Hour
 )
