@@ -340,7 +340,7 @@ func TestSlowCommitOfLongWrite(t *testing.T) {
 				}
 				began := w.now
 				defer func() { waited = w.now > began+21*sync }()
-				w.watchSlowLeader(20*sync, sync)
+				w.watchSlowLeader(20*sync, sync, 0)
 			})
 			if strings.HasPrefix(check, "V7") != test.cut || !test.cut && check != "" || waited != test.waits {
 				t.Errorf("failed check %q, waited longer: %v", check, waited)
