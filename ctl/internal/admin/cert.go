@@ -19,7 +19,7 @@ const certHelp = `Create the TLS certificates for a cluster in the directory DIR
   server.crt server.key  presented by a member to clients
   peer.crt peer.key      presented by a member to its peers, as both server and client
   client.crt client.key  presented by a client; the common name is the user name
-  revoked.crl            certificate revocation list (CRL), empty until --revoke
+  revoked.crl            certificate revocation list (CRL) in DER, empty until --revoke
 
 Existing files are kept. The command fails if a kept certificate lacks a host of --hosts,
 is for another --user, or is from another --ca.

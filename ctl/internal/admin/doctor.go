@@ -113,7 +113,7 @@ type doctor struct {
 	found  []finding
 	rows   []memberStatus // of the cluster
 	pages  []metricsPage
-	doubts []string // see reportDoubts
+	doubts []doubt
 }
 
 func (d *doctor) examine(ctx context.Context) {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/member/certcheck"
 	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/server"
@@ -62,19 +64,40 @@ func (d *doctor) checkTLSFiles(t server.TLS, plane certcheck.Plane, now time.Tim
 		case c.Failure == "":
 		case c.Certain:
 			report(levelWarning, reason.CertificateUnusable, c.Failure, advice.For(reason.CertificateUnusable))
-		case plane.Peer: // clients often have other CAs and names
-			d.doubts = append(d.doubts, c.Failure)
+		default:
+			d.doubts = append(d.doubts, doubt{c.Failure, plane.Peer})
 		}
 	}
 }
 
-// reportDoubts reports the failed checks of peer certificates that may not matter, unless the member has warned of them.
+// doubt is a failed check that doesn't matter if the other side trusts other CAs than the member, or uses a proxy.
+type doubt struct {
+	text string
+	peer bool
+}
+
+// reportDoubts reports the doubts as far as the member's state confirms them. Clients often have other CAs and names, so a
+// doubt about the server certificate counts only if this command's own handshake fails.
 func (d *doctor) reportDoubts() {
-	for _, text := range d.doubts {
-		if !slices.ContainsFunc(d.found, func(f finding) bool { return strings.HasPrefix(f.Found, cli.Visible(text)) }) {
-			d.addCoded(levelNotice, "certificate", reason.Condition{Code: reason.CertificateUnusable, Text: text},
-				"correct the files, unless the peers trust other CAs than this member, or connect through a proxy")
+	refused := slices.ContainsFunc(d.rows, func(r memberStatus) bool { return errors.As(r.problem, &conn.AnswerError{}) })
+	linked := slices.ContainsFunc(d.rows, func(r memberStatus) bool {
+		indirect := func(l reason.Link) bool { return l.Path != "direct" }
+		return r.Name == d.config.Name && r.State == "ok" && len(r.Certificates) > 0 && !slices.ContainsFunc(r.Links, indirect)
+	})
+	for _, doubt := range d.doubts {
+		level := levelWarning
+		if doubt.peer && linked { // the member would warn if its files had become worse
+			level = levelNotice
 		}
+		known := slices.ContainsFunc(d.found, func(f finding) bool { return strings.HasPrefix(f.Found, cli.Visible(doubt.text)) })
+		if !known && (doubt.peer || refused) {
+			d.addCoded(level, "certificate", reason.Condition{Code: reason.CertificateUnusable, Text: doubt.text},
+				"correct the files before the member's next start, unless the other side trusts other CAs than this member, or connects through a proxy")
+		}
+	}
+	if own := d.flags.TLS; refused && own.System { // see borrowTLS
+		d.add(levelNotice, "certificate", fmt.Sprintf("doctor connected with the member's own files: the CAs in %s, and the certificate %s", own.CACert, cmp.Or(own.Cert, "(none)")),
+			"a fault of these files also fails that connection; pass --cacert, --cert and --key to connect with other files")
 	}
 }
 

@@ -78,10 +78,10 @@ func TestDoctorChecksTLSFiles(t *testing.T) {
 	good, otherKey := issue("good", "10.0.0.1", true), issue("key", "10.0.0.1", true)
 	otherKey.KeyFile = good.KeyFile
 	for want, files := range map[string]server.TLS{
-		`\Aok .*\n\z`:                good,
-		`^problem .*does not match`:  otherKey,
-		`^warning .*clientAuth`:      issue("usage", "10.0.0.1", false),
-		`^notice .*https://10.0.0.1`: issue("address", "10.0.0.9", true),
+		`\Aok .*\n\z`:                 good,
+		`^problem .*does not match`:   otherKey,
+		`^warning .*clientAuth`:       issue("usage", "10.0.0.1", false),
+		`^warning .*https://10.0.0.1`: issue("address", "10.0.0.9", true),
 	} {
 		var text bytes.Buffer
 		d := &doctor{out: &cli.Printer{W: &text}, flags: &conn.ClientFlags{}}

@@ -78,7 +78,7 @@ func (p *Plane) examine(now time.Time) (warnings []reason.Condition, files []rea
 	}
 	failures := p.failedChecks(set, now)
 	if len(failures) == 0 {
-		failures = p.refusals()
+		failures = p.refusals(set)
 	}
 	for _, failure := range failures {
 		warn(reason.CertificateUnusable, "%s; open connections continue, but new connections may fail, as after a restart", failure)

@@ -31,6 +31,7 @@ type Peers struct {
 type probe struct {
 	files   *tlsfiles.Set // of the last conclusive attempt
 	refusal error         // its result
+	tried   *tlsfiles.Set // of the last attempt
 	failed  time.Time     // when the last attempt was refused or inconclusive
 }
 
@@ -43,10 +44,11 @@ func (p *Plane) probe(peers *Peers) (changed bool) {
 		if !known {
 			last.files = p.first
 		}
-		if (last.files != set || last.refusal != nil) && time.Since(last.failed) >= probePause {
+		if (last.files != set || last.refusal != nil) && (last.tried != set || time.Since(last.failed) >= probePause) {
 			ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 			err := peers.Connect(ctx, url)
 			cancel()
+			last.tried = set
 			if !inconclusive(err) {
 				last.files, last.refusal, changed = set, err, true
 			}
@@ -69,9 +71,12 @@ func inconclusive(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// refusals describes the failed handshakes.
-func (p *Plane) refusals() (list []string) {
+// refusals describes the handshakes that failed with these files.
+func (p *Plane) refusals(set *tlsfiles.Set) (list []string) {
 	for _, url := range slices.Sorted(maps.Keys(p.probes)) {
+		if p.probes[url].files != set {
+			continue
+		}
 		err := p.probes[url].refusal
 		if op := (*net.OpError)(nil); errors.As(err, &op) {
 			list = append(list, fmt.Sprintf("the peer at %s rejects this member's certificate (%v), and logs the reason: "+
