@@ -66,13 +66,13 @@ func (w *World) requestChange(change raft.ConfigChange) bool {
 	return true
 }
 
-// setsRemoved reports whether a change sets a member whose removal the leader has committed, but no member has applied.
+// setsRemoved reports whether a change sets a member whose removal the leader has appended, but no member has applied.
 // The oracle still lists that member, and Raft would add it again. The membership API refuses such a request itself.
 func (w *World) setsRemoved(leader *Node, change raft.ConfigChange) bool {
-	committed := raftOf(leader.rep).Status().Committed
-	return int(committed.At.Index) > len(w.oracle.log) && slices.ContainsFunc(change.Set, func(m raft.Member) bool {
+	active := raftOf(leader.rep).Status().Config
+	return int(active.At.Index) > len(w.oracle.log) && slices.ContainsFunc(change.Set, func(m raft.Member) bool {
 		_, listed := w.oracle.config.Find(m.ID)
-		_, remains := committed.Config.Find(m.ID)
+		_, remains := active.Config.Find(m.ID)
 		return listed && !remains
 	})
 }
