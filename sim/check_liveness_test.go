@@ -43,6 +43,10 @@ func TestOperatorChangesNoRemovedMember(t *testing.T) {
 		w.perform(Action{Verb: "stall", Who: byID(n.id), Word: "apply", Micros: 10 * second})
 	}
 	w.perform(Action{Verb: "remove", Who: byID(4)})
+	appended := func() bool { return len(raftOf(leader.rep).Status().Config.Config.Members) == 3 }
+	if !w.runUntil(w.now+5*second, appended) || w.perform(Action{Verb: "promote", Who: byID(4)}) {
+		t.Fatal("the removal was not appended, or the operator then asked to promote n4")
+	}
 	removed := func() bool { return len(raftOf(leader.rep).Status().Committed.Config.Members) == 3 }
 	if !w.runUntil(w.now+5*second, removed) {
 		t.Fatal("the removal was not committed")
