@@ -28,7 +28,7 @@ var loadMutants = []mutant{
 	}, tests: timedTable, run: "TestTable/^small_puts/leader"},
 	{id: "162b", name: "writes are admitted without a limit on their cost", edits: []edit{
 		{"server/replica/turns.go", "case t.main.cost() < t.window.size && ", "case "},
-	}, tests: timedTable, run: "TestTable/^range_deletes/leader"},
+	}, tests: timedTable, run: "TestTable/^large_puts/leader"},
 	{id: "162c", name: "expiries are issued without regard to their cost", edits: []edit{
 		{"server/replica/apply_leases.go", " && a.expiry.debt < 0", ""},
 	}, tests: timedTable, run: "TestTable/^mass_expiry"},
