@@ -13,7 +13,8 @@ const (
 )
 
 // OpenPeerURLs returns the peer URLs that are open: they are beyond loopback, and verify no certificate of a caller.
-// verifies tells whether the https URLs verify one. Any host name other than localhost counts as beyond loopback.
+// verifies is true if the https URLs verify the caller's certificate. Any host name other than localhost counts as
+// beyond loopback.
 func OpenPeerURLs(urls []string, verifies bool) (open []string) {
 	for _, raw := range urls {
 		u, err := url.Parse(strings.TrimSpace(raw))
