@@ -31,13 +31,41 @@ type badClient struct {
 	coder  *hpack.Encoder
 }
 
+// firstFlight holds the first writes back, and sends them together with the next write.
+type firstFlight struct {
+	net.Conn
+	hold int // writes
+	held []byte
+}
+
+func (f *firstFlight) Write(p []byte) (int, error) {
+	if f.held = append(f.held, p...); f.hold > 0 {
+		f.hold--
+		return len(p), nil
+	}
+	_, err := f.Conn.Write(f.held)
+	f.held = f.held[:0]
+	return len(p), err
+}
+
 func newBadClient(t *testing.T, c *cluster, settings ...http2.Setting) *badClient {
 	t.Helper()
-	conn, err := net.Dial("tcp", strings.TrimPrefix(c.configs[0].ListenClientURLs, "http://"))
+	return greet(t, dialMember(t, c, 0), settings...)
+}
+
+func dialMember(t *testing.T, c *cluster, member int) net.Conn {
+	t.Helper()
+	conn, err := net.Dial("tcp", strings.TrimPrefix(c.configs[member].ListenClientURLs, "http://"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+// greet writes the preface and the settings, in two writes.
+func greet(t *testing.T, conn net.Conn, settings ...http2.Setting) *badClient {
+	t.Helper()
 	r := &badClient{t: t, conn: conn, framer: http2.NewFramer(conn, conn), stream: 1}
 	r.coder = hpack.NewEncoder(&r.header)
 	fmt.Fprint(conn, http2.ClientPreface)

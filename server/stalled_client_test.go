@@ -17,9 +17,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-// stalledClient connects to a member with a flow-control window of zero: it takes no response.
+// stalledClient connects to a member with a flow-control window of zero: it takes no response. Like other HTTP
+// clients, it sends the preface with its first request, from which --rpc-server=grpc-go chooses the connection's server.
 func stalledClient(t *testing.T, c *cluster, member int) *badClient {
-	return newBadClient(t, &cluster{configs: c.configs[member:]}, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
+	return greet(t, &firstFlight{Conn: dialMember(t, c, member), hold: 2}, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
 }
 
 // calls sends the same request n times. A watch stream stays open.
