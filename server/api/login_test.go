@@ -13,8 +13,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -71,6 +73,29 @@ func TestCacheDoesNotSpeedUpGuessing(t *testing.T) {
 			s.wantLogin(bg, "pw", nil, time.Second) // waits for the canceled guess
 		}
 		s.wantLogin(bg, "pw", nil, 0)
+	})
+}
+
+func TestRepeatedLoginWaitsForNoOtherConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, conn := newLoginTester(t), peer.NewContext(bg, &peer.Peer{LocalAddr: &budget.Addr{Conn: &budget.Conn{}}})
+		s.wantLogin(conn, "pw", nil, time.Second)
+		go s.wantLogin(bg, "outdated", rpctypes.ErrGRPCAuthFailed, time.Second)
+		synctest.Wait()
+		s.wantLogin(conn, "pw", nil, 0)
+
+		// Canceling a guess on the same connection doesn't make room for the next guess.
+		ctx, cancel := context.WithCancel(conn)
+		go s.wantLogin(ctx, "guess", rpctypes.ErrGRPCAuthFailed, 2*time.Second)
+		synctest.Wait()
+		cancel()
+		s.wantLogin(conn, "pw", nil, 2*time.Second)
+
+		s.setPassword("new")
+		s.wantLogin(bg, "new", nil, time.Second)
+		go s.wantLogin(bg, "outdated", rpctypes.ErrGRPCAuthFailed, time.Second)
+		synctest.Wait()
+		s.wantLogin(conn, "new", nil, time.Second) // the old password has proven nothing about the new password
 	})
 }
 

@@ -60,12 +60,19 @@ func (p *passwords) takeSlot(ctx context.Context) (done func(), err error) {
 	if err != nil {
 		return nil, ToGRPC(err)
 	}
+	if err := p.awaitSlot(ctx); err != nil {
+		endTurn()
+		return nil, err
+	}
+	return func() { <-p.slots; endTurn() }, nil
+}
+
+func (p *passwords) awaitSlot(ctx context.Context) error {
 	select {
 	case p.slots <- struct{}{}:
-		return func() { <-p.slots; endTurn() }, nil
+		return nil
 	case <-ctx.Done():
-		endTurn()
-		return nil, ToGRPC(ctx.Err())
+		return ToGRPC(ctx.Err())
 	}
 }
 
@@ -88,24 +95,50 @@ func (p *passwords) hash(ctx context.Context, password string) ([]byte, error) {
 //
 // The cache is consulted only inside a slot, which a miss holds for a whole comparison even if ctx ends. Otherwise a
 // client could test guesses against the cache, and cancel each guess that doesn't succeed at once.
+//
+// A connection that has just presented the user's password needs no slot to present the password again, because the Go
+// client logs in for each stream. That connection may be a proxy's, so a miss still blocks it for a whole comparison.
 func (p *passwords) compare(ctx context.Context, users *auth.View, name, password string) (bool, error) {
-	done, err := p.takeSlot(ctx)
+	conn, u := budget.ConnOf(ctx), users.User(name)
+	if conn == nil {
+		conn = new(budget.Conn)
+	}
+	endTurn, err := conn.Hash(ctx, cap(p.slots))
 	if err != nil {
+		return false, ToGRPC(err)
+	}
+	defer endTurn()
+	if proven := conn.Proven.Load(); proven != nil && u != nil && proven.Name == u.Name && proven.Since == u.Since {
+		if p.verified.has(u, password) {
+			return true, nil
+		}
+		ctx = context.WithoutCancel(ctx)
+	}
+	conn.Proven.Store(nil)
+	if err := p.awaitSlot(ctx); err != nil {
 		return false, err
 	}
-	defer done()
+	defer func() { <-p.slots }()
 	p.verified.prune(users)
-	u := users.User(name)
+	ok := p.matches(u, password)
+	if ok {
+		conn.Proven.Store(u)
+	}
+	return ok, nil
+}
+
+// matches compares a password with that of u, which may be nil. The caller holds a slot.
+func (p *passwords) matches(u *auth.User, password string) bool {
 	if u == nil || u.NoPassword || len(u.Hash) == 0 {
 		_ = p.compareHash(p.dummyHash(), []byte(password)) // only the duration matters
-		return false, nil
+		return false
 	}
 	if p.verified.has(u, password) {
-		return true, nil
+		return true
 	}
 	if p.compareHash(u.Hash, []byte(password)) != nil {
-		return false, nil
+		return false
 	}
 	p.verified.add(u, password)
-	return true, nil
+	return true
 }

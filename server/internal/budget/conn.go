@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc/peer"
 
+	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -23,6 +24,8 @@ type Conn struct {
 
 	// Writes is the connection's share of the member's writes.
 	Writes replica.Flow
+	// Proven is the user whose password the connection's last login has presented, or nil.
+	Proven atomic.Pointer[auth.User]
 
 	scans, hashes semaphore
 
