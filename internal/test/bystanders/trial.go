@@ -6,8 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -135,6 +138,9 @@ func (t *trial) measure(p plan) *outcome {
 		t.Start(laggard)
 	}
 	t.Must("grant the leases", each(len(clients), len(clients), func(i int) error { return clients[i].grant() }))
+	if t.snapshots && t.Server == runner.Holdfast {
+		defer t.requireSnapshotAfter(t.snapshotCount())
+	}
 	t.Must("start the load", commands.Encode(true))
 	o := &outcome{Own: make([]experience, len(clients))}
 	var observers sync.WaitGroup
@@ -149,6 +155,24 @@ func (t *trial) measure(p plan) *outcome {
 		}
 	}
 	return o
+}
+
+var snapshotMetric = regexp.MustCompile(`(?m)^etcd_disk_backend_snapshot_duration_seconds_count .*`)
+
+// snapshotCount returns the line of the leader's metrics that counts its snapshots.
+func (t *trial) snapshotCount() string {
+	response, err := http.Get(t.ClientURL(leader) + "/metrics")
+	t.Must("request the metrics", err)
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	t.Must("read the metrics", err)
+	return string(snapshotMetric.Find(page))
+}
+
+func (t *trial) requireSnapshotAfter(count string) {
+	if t.snapshotCount() == count {
+		t.Must("take snapshots", errors.New("the leader finished no snapshot during the measurement"))
+	}
 }
 
 // startBusyClient starts a second process, so that the busy client's goroutines don't delay the modest clients.
