@@ -162,6 +162,7 @@ func (m *machine) readRange(t *rapid.T) {
 }
 
 func (m *machine) readTxn(t *rapid.T) {
+	m.checkSizes(t)
 	q := &mvcc.TxnRequest{Compare: []mvcc.Compare{drawCompare(t, m.o.View())},
 		Success: []mvcc.Op{{Range: drawRange(t, m.o.View())}, {Txn: &mvcc.TxnRequest{Success: []mvcc.Op{{Range: drawRange(t, m.o.View())}}}}},
 		Failure: []mvcc.Op{{Range: drawRange(t, m.o.View())}}}
@@ -382,4 +383,19 @@ func TestRangesOfManyKeys(t *testing.T) {
 			same(t, fmt.Sprintf("%+v", q), got, got, want, wantErr, err)
 		}
 	})
+}
+
+// checkSizes isn't part of check, because a view after every step would leave writes without a view untested.
+func (m *machine) checkSizes(t *rapid.T) {
+	var live, history, wantLive int64
+	m.store.View().Sizes(nil, []byte{0}, func(k mvcc.KeySize) bool {
+		live, history = live+k.Live, history+k.History
+		return true
+	})
+	for _, kv := range m.o.Find([]byte{0}, []byte{0}, m.o.Revision) {
+		wantLive += int64(len(kv.Key)+len(kv.Value)) + 64
+	}
+	if live != wantLive || live+history != m.o.QuotaBytes() {
+		t.Fatalf("%d live bytes and %d of history, want %d of %d", live, history, wantLive, m.o.QuotaBytes())
+	}
 }

@@ -55,6 +55,7 @@ func (s *Server) stopRemoved() {
 // leave sends clients to other members and gives up leadership, at the same time. The member keeps
 // replicating meanwhile, so the requests that it has accepted complete under the next leader.
 func (s *Server) leave() {
+	s.member.MarkLeaving()
 	if s.removed { // the member learns the outcome of no further request
 		s.handOver()
 		return

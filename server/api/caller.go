@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 )
 
 // authorizer identifies a request's caller and checks the caller's permission.
@@ -42,6 +43,27 @@ func (a authorizer) caller(ctx context.Context, v *auth.View) (auth.Caller, erro
 		return auth.Caller{Name: name, Revision: v.Revision()}, nil
 	}
 	return auth.Caller{}, nil
+}
+
+// UserOf returns the name of a request's user for diagnostics, or "". It proves no permission: a token that was valid on
+// the connection keeps its name after it has expired.
+func (g *Guard) UserOf(ctx context.Context) string {
+	users := g.backend.Auth()
+	if !users.Enabled() {
+		return ""
+	}
+	token, _ := shownToken(ctx)
+	conn := budget.ConnOf(ctx)
+	if conn != nil {
+		if last := conn.Login.Load(); last != nil && last.Token == token {
+			return last.User
+		}
+	}
+	c, _ := g.authorizer.caller(ctx, users) // an invalid token has no user
+	if conn != nil && token != "" && c.Name != "" {
+		conn.Login.Store(&budget.Login{Token: token, User: c.Name})
+	}
+	return c.Name
 }
 
 // shownToken returns the token from the metadata field of either the Go client or HTTP. As in etcd, an empty token

@@ -5,9 +5,11 @@ import (
 	"net"
 	"sync"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 )
 
 // perClientLimit limits each client's concurrent use of a resource. An idle client takes no memory.
@@ -63,6 +65,7 @@ func (a authorizer) requesterKey(ctx context.Context) any {
 type watcherCount struct {
 	limit  *perClientLimit
 	client any
+	shown  *activity.Watches
 
 	mu     sync.Mutex
 	count  int
@@ -71,7 +74,7 @@ type watcherCount struct {
 
 // countWatchers begins to count a stream's watchers for its connection.
 func (s *Service) countWatchers(conn WatchConn) *watcherCount {
-	w := &watcherCount{limit: s.watchers, client: conn}
+	w := &watcherCount{limit: s.watchers, client: conn, shown: activity.WatchesOf(conn.Context())}
 	if p, ok := peer.FromContext(conn.Context()); ok && p.Addr != nil {
 		w.client = p.Addr.String()
 	}
@@ -88,6 +91,9 @@ func (w *watcherCount) sent(responses []mvcc.WatchResponse) {
 		if responses[i].Canceled {
 			w.add(-1)
 		}
+		if responses[i].CompactRevision != 0 {
+			w.shown.Failed(nil, rpctypes.ErrGRPCCompacted)
+		}
 	}
 }
 
@@ -98,6 +104,7 @@ func (w *watcherCount) add(n int) bool {
 		return false
 	}
 	w.count += n
+	w.shown.Count.Store(int64(w.count))
 	return w.limit.add(w.client, n)
 }
 

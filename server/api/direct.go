@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -35,9 +34,10 @@ type Direct interface {
 	Renew(lease int64, ready func(ttl int64, err error)) bool
 }
 
-// flowSubmitter is a Direct whose clients take turns. SubmitFrom is Submit for the client with the given flow.
+// flowSubmitter is a Direct whose clients take turns. Its methods are Submit and Look with the request's context.
 type flowSubmitter interface {
-	SubmitFrom(flow *replica.Flow, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool
+	LookFrom(ctx context.Context, linearizable bool, ready func(*state.View, error)) bool
+	SubmitFrom(ctx context.Context, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool
 }
 
 // Outcome holds the state and the result of one direct request. It must not be copied after Begin.
@@ -82,7 +82,7 @@ func (s *Service) Begin(ctx context.Context, request any, o *Outcome, ready func
 	o.outcomeState = outcomeState{service: s, ctx: ctx, request: request, ready: ready}
 	switch r := request.(type) {
 	case *pb.RangeRequest:
-		return checkRange(r) == nil && s.direct.Look(!r.Serializable, o.onSeen)
+		return checkRange(r) == nil && o.look(!r.Serializable)
 	case *pb.PutRequest:
 		o.put = *putFromPB(r)
 		return checkPut(r) == nil && o.write(putCost(r), &o.put)
@@ -93,7 +93,7 @@ func (s *Service) Begin(ctx context.Context, request any, o *Outcome, ready func
 			return false
 		}
 		if reads := txnReads(r); reads.only {
-			return s.direct.Look(!reads.serializable, o.onSeen)
+			return o.look(!reads.serializable)
 		}
 		return o.write(txnCost(r), txnFromPB(r))
 	}
@@ -152,9 +152,16 @@ func (o *Outcome) write(cost int64, body state.Body) bool {
 		}
 	}
 	if s.flows != nil {
-		return s.flows.SubmitFrom(budget.FlowOf(o.ctx), caller, body, o.onApplied)
+		return s.flows.SubmitFrom(o.ctx, caller, body, o.onApplied)
 	}
 	return s.direct.Submit(caller, body, o.onApplied)
+}
+
+func (o *Outcome) look(linearizable bool) bool {
+	if flows := o.service.flows; flows != nil {
+		return flows.LookFrom(o.ctx, linearizable, o.onSeen)
+	}
+	return o.service.direct.Look(linearizable, o.onSeen)
 }
 
 func (o *Outcome) applied(result *state.Result, err error) {
@@ -207,7 +214,7 @@ func (o *Outcome) read() (response any, decided bool, err error) {
 		if r.Serializable && r.Revision > view.Revision() || !o.permits(permit) {
 			return nil, false, nil
 		}
-		res, err := s.readRange(view, r)
+		res, err := s.readRange(o.ctx, view, r)
 		if err != nil {
 			return nil, true, ToGRPC(err)
 		}
@@ -218,7 +225,7 @@ func (o *Outcome) read() (response any, decided bool, err error) {
 		if reads.serializable && reads.revision > view.Revision() || !o.permits(permit) {
 			return nil, false, nil
 		}
-		res, err := view.KV.ReadTxn(txn)
+		res, err := executeReads(o.ctx, view, txn)
 		if err != nil {
 			return nil, true, ToGRPC(err)
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/test/fuzz"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 )
 
 // The targets give a service the bytes of a request, as they come from the
@@ -278,7 +279,7 @@ func FuzzWatchCreate(f *testing.F) {
 		stream := t.b.OpenWatch(q.push)
 		defer stream.Close()
 		stream.Grant(watchCredit)
-		creator := watchCreator{service: t.svc, stream: stream, queue: q}
+		creator := watchCreator{shown: activity.WatchesOf(bg), service: t.svc, stream: stream, queue: q}
 		if err := creator.create(bg, watchFromPB(r)); err != nil {
 			t.Fatal(err)
 		}
@@ -324,7 +325,7 @@ func FuzzPerClientLimit(f *testing.F) { fuzz.Model(f, sharesModel) }
 
 func sharesModel(t *rapid.T) {
 	all := newPerClientLimit(rapid.IntRange(1, 6).Draw(t, "max"))
-	streams := []*watcherCount{{limit: all, client: "a"}}
+	streams := []*watcherCount{{limit: all, shown: activity.WatchesOf(bg), client: "a"}}
 	held := map[*watcherCount]int{}
 	hosts := rapid.SampledFrom([]string{"a", "b"})
 	pick := func(t *rapid.T) *watcherCount {
@@ -339,7 +340,9 @@ func sharesModel(t *rapid.T) {
 		return n
 	}
 	t.Repeat(map[string]func(*rapid.T){
-		"open": func(t *rapid.T) { streams = append(streams, &watcherCount{limit: all, client: hosts.Draw(t, "host")}) },
+		"open": func(t *rapid.T) {
+			streams = append(streams, &watcherCount{limit: all, shown: activity.WatchesOf(bg), client: hosts.Draw(t, "host")})
+		},
 		"take": func(t *rapid.T) {
 			w := pick(t)
 			got := w.take()

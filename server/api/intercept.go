@@ -7,6 +7,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
 )
 
 // Unary is the interceptor for all unary requests.
@@ -82,7 +84,8 @@ func (g *Guard) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInf
 // late without limit.
 func (g *Guard) learnerStreams(method string) bool {
 	switch method {
-	case pb.Maintenance_Snapshot_FullMethodName, healthpb.Health_Watch_FullMethodName:
+	case pb.Maintenance_Snapshot_FullMethodName, healthpb.Health_Watch_FullMethodName,
+		diagnosis.MembersMethod, diagnosis.TopMethod, diagnosis.UsageMethod:
 		return true
 	case pb.Watch_Watch_FullMethodName:
 		return g.learnerWatch

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/state"
@@ -31,7 +32,7 @@ func (s *Service) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 	if err := s.reserveMemory(ctx, view, r); err != nil {
 		return nil, err
 	}
-	res, err := s.readRange(view, r)
+	res, err := s.readRange(ctx, view, r)
 	if err != nil {
 		return nil, ToGRPC(err)
 	}
@@ -39,11 +40,23 @@ func (s *Service) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 }
 
 // readRange reads a range and records how long that took.
-func (s *Service) readRange(view *state.View, r *pb.RangeRequest) (*mvcc.RangeResult, error) {
+func (s *Service) readRange(ctx context.Context, view *state.View, r *pb.RangeRequest) (*mvcc.RangeResult, error) {
 	began := stopwatch.Start()
 	res, err := view.KV.Range(rangeFromPB(r))
-	s.backend.RangeTook(err == nil, began.Elapsed())
+	s.rangeTook(ctx, err, began.Elapsed())
 	return res, err
+}
+
+// rangeTook records the time of a range, excluding waits.
+func (s *Service) rangeTook(ctx context.Context, err error, took time.Duration) {
+	s.backend.RangeTook(err == nil, took)
+	activity.TraceOf(ctx).Add(activity.Work, took)
+}
+
+// executeReads runs a read-only transaction, and records how long that took.
+func executeReads(ctx context.Context, view *state.View, txn *mvcc.TxnRequest) (*mvcc.TxnResult, error) {
+	defer activity.TraceOf(ctx).Time(activity.Work, stopwatch.Start())
+	return view.KV.ReadTxn(txn)
 }
 
 // catchUpMax limits how long a serializable read waits for a revision.
@@ -189,13 +202,13 @@ func (s *Service) readTxn(ctx context.Context, r *pb.TxnRequest, txn *mvcc.TxnRe
 		return nil, err
 	}
 	if comparesRanges(r) {
-		done, err := beginLongRead(ctx)
+		done, err := budget.ConnOf(ctx).Scan(ctx)
 		if err != nil {
-			return nil, err
+			return nil, ToGRPC(err)
 		}
 		defer done()
 	}
-	res, err := view.KV.ReadTxn(txn)
+	res, err := executeReads(ctx, view, txn)
 	if err != nil {
 		return nil, ToGRPC(err)
 	}
@@ -205,8 +218,9 @@ func (s *Service) readTxn(ctx context.Context, r *pb.TxnRequest, txn *mvcc.TxnRe
 // beginLongRead waits until the request's connection may begin a read whose time grows with the stored data. Unless it
 // fails, the caller must call done. Ranges don't need this limit, because they wait for the memory of their rows.
 func beginLongRead(ctx context.Context) (done func(), err error) {
-	done, err = budget.ConnOf(ctx).Scan(ctx)
-	return done, ToGRPC(err)
+	release, err := budget.ConnOf(ctx).Scan(ctx)
+	began := stopwatch.Start()
+	return func() { release(); activity.TraceOf(ctx).Time(activity.Work, began) }, ToGRPC(err)
 }
 
 // comparesRanges reports whether a transaction, or a transaction inside it, compares a range.

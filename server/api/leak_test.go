@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/server/token"
 )
@@ -304,7 +305,7 @@ func (w *storePair) openWatch(who string) {
 	key, end := w.span()
 	r := watchFromPB(&pb.WatchCreateRequest{Key: key, RangeEnd: end, PrevKv: w.rng.IntN(2) == 0, StartRevision: int64(w.rng.IntN(8))})
 	for _, s := range w.sides {
-		creator := watchCreator{service: s.svc, stream: s.watch, queue: s.queue}
+		creator := watchCreator{shown: activity.WatchesOf(bg), service: s.svc, stream: s.watch, queue: s.queue}
 		if err := creator.create(as(who), r); err != nil {
 			w.Fatal(err)
 		}

@@ -11,7 +11,9 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/bufferpool"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -27,11 +29,15 @@ const (
 )
 
 // list serves a range by storing its encoding in the reservation. The returned message has no keys.
-func (s *Service) list(ctx context.Context, view *state.View, q *mvcc.RangeRequest, memory *reservation) (*pb.RangeResponse, error) {
-	began := time.Now()
+func (s *Service) list(ctx context.Context, view *state.View, q *mvcc.RangeRequest, memory *reservation) (_ *pb.RangeResponse, err error) {
+	work := listWork{service: s, ctx: ctx, began: stopwatch.Start()}
+	defer func() {
+		if memory.pieces == nil {
+			work.end(err)
+		}
+	}()
 	l, err := view.KV.List(q)
 	if err != nil {
-		s.backend.RangeTook(false, time.Since(began))
 		return nil, ToGRPC(err)
 	}
 	r := &pb.RangeResponse{Header: s.header(l.Revision), More: l.More, Count: l.Count}
@@ -41,19 +47,23 @@ func (s *Service) list(ctx context.Context, view *state.View, q *mvcc.RangeReque
 		size, largest = size+n, max(largest, n)
 		return true
 	})
-	s.backend.RangeTook(err == nil, time.Since(began))
 	if err != nil {
 		return nil, err
 	}
 	if err := memory.all.checkSize(int64(size)); err != nil {
 		return nil, err
 	}
-	if size > wholeBytesMax && sendsPieces(ctx) {
-		memory.pieces = &listPieces{ctx: ctx, list: l, header: r.Header, size: size}
-		return r, memory.reserveBytes(ctx, 2*int64(max(pieceBytes, largest))) // one piece is sent while the next is encoded
+	inPieces, bytes, waiting := size > wholeBytesMax && sendsPieces(ctx), size, stopwatch.Start()
+	if inPieces {
+		bytes = 2 * max(pieceBytes, largest) // one piece is sent while the next is encoded
 	}
-	if err := memory.reserveBytes(ctx, int64(size)); err != nil {
+	err = memory.reserveBytes(ctx, int64(bytes))
+	if work.waited = waiting.Elapsed(); err != nil {
 		return nil, err
+	}
+	if inPieces {
+		memory.pieces = &listPieces{listWork: work, list: l, header: r.Header, size: size}
+		return r, nil
 	}
 	b := appendHead(memory.newEncoding(size), r.Header)
 	err = eachKey(ctx, l, func(kv *mvcc.KeyValue) bool { b = appendKV(appendMessage(b, 2, kvSize(kv)), kv); return true })
@@ -64,6 +74,16 @@ func (s *Service) list(ctx context.Context, view *state.View, q *mvcc.RangeReque
 	memory.encoding = appendListEnd(b, l)
 	return r, nil
 }
+
+// listWork measures the time in which a list is read and encoded.
+type listWork struct {
+	service *Service
+	ctx     context.Context
+	began   stopwatch.Watch
+	waited  time.Duration // for memory, and for the client
+}
+
+func (w *listWork) end(err error) { w.service.rangeTook(w.ctx, err, w.began.Elapsed()-w.waited) }
 
 func appendListEnd(b []byte, l *mvcc.List) []byte {
 	return appendInt(appendFlag(b, 3, l.More), 4, l.Count)
@@ -78,10 +98,24 @@ func sendsPieces(ctx context.Context) bool {
 // listPieces is a list that is encoded as fast as the client reads it. Like a RangeStream, it keeps
 // its view until then.
 type listPieces struct {
-	ctx    context.Context
+	listWork
 	list   *mvcc.List
 	header *pb.ResponseHeader
 	size   int
+}
+
+// send passes the pieces to a transport.
+func (p *listPieces) send(transport func(mem.Buffer) error) error {
+	var reader time.Duration
+	err := p.encode(func(piece mem.Buffer) error {
+		began := stopwatch.Start()
+		defer func() { reader += began.Elapsed() }()
+		return transport(piece)
+	})
+	activity.TraceOf(p.ctx).Add(activity.Reader, reader)
+	p.waited += reader
+	p.end(err)
+	return err
 }
 
 func (p *listPieces) encode(send func(mem.Buffer) error) error {

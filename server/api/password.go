@@ -10,7 +10,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
 // Bounds of passwords.
@@ -68,6 +70,7 @@ func (p *passwords) takeSlot(ctx context.Context) (done func(), err error) {
 }
 
 func (p *passwords) awaitSlot(ctx context.Context) error {
+	defer activity.TraceOf(ctx).Time(activity.Queue, stopwatch.Start())
 	select {
 	case p.slots <- struct{}{}:
 		return nil
@@ -86,6 +89,7 @@ func (p *passwords) hash(ctx context.Context, password string) ([]byte, error) {
 		return nil, err
 	}
 	defer done()
+	defer activity.TraceOf(ctx).Time(activity.Work, stopwatch.Start())
 	return bcrypt.GenerateFromPassword([]byte(password), p.cost)
 }
 
@@ -119,6 +123,7 @@ func (p *passwords) compare(ctx context.Context, users *auth.View, name, passwor
 		return false, err
 	}
 	defer func() { <-p.slots }()
+	defer activity.TraceOf(ctx).Time(activity.Work, stopwatch.Start())
 	p.verified.prune(users)
 	ok := p.matches(u, password)
 	if ok {

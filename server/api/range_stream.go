@@ -45,7 +45,7 @@ func (s *Service) RangeStream(r *pb.RangeRequest, conn RangeStreamConn) error {
 	if q := rangeFromPB(r); q.Listable() {
 		began := time.Now()
 		l, err := view.KV.List(q)
-		s.backend.RangeTook(err == nil, time.Since(began))
+		s.rangeTook(conn.Context(), err, time.Since(began))
 		if err != nil {
 			return ToGRPC(err)
 		}
@@ -60,7 +60,7 @@ func (s *Service) RangeStream(r *pb.RangeRequest, conn RangeStreamConn) error {
 	if err := s.reserveMemory(conn.Context(), view, r); err != nil {
 		return err
 	}
-	res, err := s.readRange(view, r)
+	res, err := s.readRange(conn.Context(), view, r)
 	if err != nil {
 		return ToGRPC(err)
 	}

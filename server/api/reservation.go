@@ -47,7 +47,7 @@ type reservation struct {
 
 	events   bool            // the response belongs to a watch
 	asText   bool            // the response is sent as JSON
-	encoding []byte          // set if the method has encoded the response itself
+	encoding []byte          // set once the response is encoded
 	large    *offheap.Memory // backs encoding, unless it is on the heap
 	pieces   *listPieces     // the response is a list that is encoded while it is sent
 

@@ -13,7 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
 // A response holds two kinds of memory: a row for each key while it is built (values are shared with the store), and
@@ -75,6 +77,9 @@ func (r *Response) Bytes() int64 {
 	case memory.encoding != nil:
 		return int64(len(memory.encoding))
 	}
+	if size, ours := answerSize(r.Message); ours {
+		return int64(size)
+	}
 	return int64(proto.Size(r.Message))
 }
 
@@ -97,29 +102,35 @@ func (r *Response) Pieces() (size int, encode func(send func(mem.Buffer) error) 
 	}
 	return p.size, func(send func(mem.Buffer) error) error {
 		defer r.Release()
-		return p.encode(send)
+		return p.send(send)
 	}
 }
 
 // marshal encodes the message into a buffer that gives the memory back when it is freed.
 func (r *Response) marshal() (mem.BufferSlice, error) {
+	if err := r.encode(); err != nil {
+		return nil, err
+	}
+	encoded := r.reservation.encoding
+	return r.reservation.hold(&encoded), nil
+}
+
+// encode stores the message's encoding in the reservation, unless the encoding is already there.
+func (r *Response) encode() (err error) {
 	memory := r.reservation
 	if memory.encoding != nil {
-		encoded := memory.encoding
-		return memory.hold(&encoded), nil
+		return nil
 	}
 	size, ours := answerSize(r.Message)
 	if !ours {
 		size = proto.Size(r.Message)
 	}
-	buffer := memory.newBuffer(size)
-	var err error
-	if *buffer, err = appendMarshaled(*buffer, r.Message, ours); err != nil {
+	if memory.encoding, err = appendMarshaled(*memory.newBuffer(size), r.Message, ours); err != nil {
 		r.Release()
-		return nil, err
+		return err
 	}
 	memory.rows.Release()
-	return memory.hold(buffer), nil
+	return nil
 }
 
 // Unary limits unary responses, around the next interceptor.
@@ -137,7 +148,15 @@ func (r *Responses) Unary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInte
 			}
 			return nil, err
 		}
-		return r.reserveEncoding(ctx, memory, response)
+		response, err = r.reserveEncoding(ctx, memory, response)
+		if held, ok := response.(*Response); ok && !held.reservation.asText && held.reservation.pieces == nil {
+			// Encoding now makes the encoding part of the request's time.
+			defer activity.TraceOf(ctx).Time(activity.Work, stopwatch.Start())
+			if err := held.encode(); err != nil {
+				return nil, status.Errorf(codes.Internal, "grpc: error while marshaling: %v", err)
+			}
+		}
+		return response, err
 	}
 }
 

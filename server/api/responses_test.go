@@ -171,11 +171,13 @@ func TestSmallAnswerReleasesRowMemory(t *testing.T) {
 		s.put(fmt.Sprintf("k%05d", i), "v")
 	}
 	r := NewResponses(100<<20, 0, time.Second)
+	var beforeEncoding int64
 	got, err := ask(t.Context(), r, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), MinModRevision: 2001}, func(ctx context.Context, q any) (any, error) {
+		defer func() { beforeEncoding = r.Held() }()
 		return s.svc.Range(ctx, q.(*pb.RangeRequest))
 	})
-	if err != nil || r.Held() == 0 {
-		t.Fatalf("%v, %d bytes held", err, r.Held())
+	if err != nil || beforeEncoding == 0 {
+		t.Fatalf("%v, %d bytes held", err, beforeEncoding)
 	}
 	wire, err := NewCodec().Marshal(got)
 	if err != nil {

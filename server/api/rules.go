@@ -9,6 +9,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
 	"github.com/holdfast-db/holdfast/internal/member/feed"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
@@ -65,6 +66,11 @@ var rules = map[string]rule{
 	pb.Maintenance_Downgrade_FullMethodName:  admins,
 
 	feed.FullMethod: admins,
+
+	// These methods require the root role, but accept a password instead of a token.
+	diagnosis.MembersMethod: byRequest,
+	diagnosis.TopMethod:     byRequest,
+	diagnosis.UsageMethod:   byRequest,
 
 	pb.Auth_AuthEnable_FullMethodName:           admins,
 	pb.Auth_AuthDisable_FullMethodName:          admins,

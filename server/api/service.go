@@ -24,6 +24,7 @@ type Service struct {
 	loginBytes    atomic.Int64 // counts against loginBytesMax
 	rejected      *rejectedTokens
 	queues        *queueOrders
+	scanning      chan struct{} // held by a scan for "holdfast du"
 }
 
 // NewService returns a Service. It reads Backend.Limits once.
@@ -33,7 +34,8 @@ func NewService(b Backend) *Service {
 	flows, _ := b.(flowSubmitter)
 	return &Service{backend: b, direct: direct, flows: flows, limits: limits,
 		authorizer: authorizer{backend: b, certUsers: limits.CertUsers}, passwords: newPasswords(limits.BcryptCost),
-		watchers: newPerClientLimit(limits.WatchersMax), rejected: new(rejectedTokens), queues: new(queueOrders)}
+		watchers: newPerClientLimit(limits.WatchersMax), rejected: new(rejectedTokens), queues: new(queueOrders),
+		scanning: make(chan struct{}, 1)}
 }
 
 // proposeTries limits the proposals of a command that races with changes to users or roles.

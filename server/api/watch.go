@@ -81,7 +81,7 @@ func watchEnd(err error) error {
 // accumulate without limit.
 func (s *Service) receiveWatch(conn WatchConn, stream WatchStream, q *watchQueue, watchers *watcherCount) error {
 	markChecked(conn.Context()) // by watchCreator, for each watch
-	creator := watchCreator{service: s, stream: stream, queue: q}
+	creator := watchCreator{service: s, stream: stream, queue: q, shown: watchers.shown}
 	for q.waitUntilDrained() {
 		req, err := conn.Recv()
 		if errors.Is(err, io.EOF) {
@@ -96,7 +96,7 @@ func (s *Service) receiveWatch(conn WatchConn, stream WatchStream, q *watchQueue
 				continue
 			}
 			if !watchers.take() {
-				creator.refuse(rpctypes.ErrGRPCRequestTooManyRequests)
+				creator.refuse(u.CreateRequest.Key, rpctypes.ErrGRPCRequestTooManyRequests)
 			} else if err := creator.create(conn.Context(), watchFromPB(u.CreateRequest)); err != nil {
 				return err
 			}
@@ -190,7 +190,11 @@ func (w *watchSender) send(responses []mvcc.WatchResponse) error {
 	}
 	head := w.service.backend.Head()
 	w.watchers.sent(responses) // before sending: a client that reads the cancellation may request another
+	defer w.watchers.shown.Sending.Store(0)
 	for i := range responses {
+		if i == 0 || responses[i].Revision != responses[i-1].Revision {
+			w.watchers.shown.Sending.Store(responses[i].Revision)
+		}
 		w.message = WatchMessage{head: head, response: &responses[i], memo: &w.memo, more: i+1 < len(responses)}
 		if err := w.conn.SendWatch(&w.message); err != nil {
 			return err

@@ -11,8 +11,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 )
 
 // errCredentialsChanged ends a stream whose credentials are no longer sufficient. A stream cannot change its token,
@@ -39,6 +41,7 @@ type watchCreator struct {
 	service  *Service
 	stream   WatchStream
 	queue    *watchQueue
+	shown    *activity.Watches
 	accepted bool // the stream's credentials were sufficient for an earlier watch
 }
 
@@ -54,20 +57,22 @@ func (c *watchCreator) create(ctx context.Context, r mvcc.WatchRequest) (err err
 	switch {
 	case err == nil:
 		c.accepted = true
+		c.shown.Latest.Store(new(diagnosis.KeyOf(r.Key)))
 		c.stream.Create(r, session)
 	case credentialsRefused(err) && logsInPerStream(ctx) && (c.accepted || c.service.rejected.add(ctx)):
 		return errCredentialsChanged
 	case errors.Is(err, auth.ErrOldRevision):
-		c.refuse(rpctypes.ErrGRPCInvalidAuthToken) // jetcd's watches don't log in again after etcd's text
+		c.refuse(r.Key, rpctypes.ErrGRPCInvalidAuthToken) // jetcd's watches don't log in again after etcd's text
 	case credentialsRefused(err), errors.Is(err, auth.ErrDenied):
-		c.refuse(ToGRPC(err))
+		c.refuse(r.Key, ToGRPC(err))
 	default:
 		return err // the permission could not be checked
 	}
 	return nil
 }
 
-func (c *watchCreator) refuse(reason error) {
+func (c *watchCreator) refuse(key []byte, reason error) {
+	c.shown.Failed(key, reason)
 	c.queue.push([]mvcc.WatchResponse{{ID: mvcc.NoWatchID, Created: true, Canceled: true,
 		CancelReason: reason.Error(), Revision: c.service.backend.Head().Revision}})
 }

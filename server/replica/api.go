@@ -490,6 +490,8 @@ type Request struct {
 	// Flow identifies the client of a Write, so that clients can take turns. If Flow is nil, the Write shares a flow
 	// with the member's own commands.
 	Flow *Flow
+	// Timing, if set, receives the progress of the request.
+	Timing *Timing
 
 	id       state.RequestID
 	deadline uint64 // tick

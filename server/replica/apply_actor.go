@@ -48,6 +48,8 @@ type Apply struct {
 	// unreported is the size of the entries applied since the last AppliedEvent was sent to the core.
 	unreported int
 	reported   AppliedEvent
+	// committedAt is that of the applyEvent that is being applied.
+	committedAt int64
 	// cost and completed are for the next AppliedEvent.
 	cost       time.Duration
 	completed  []*Request
@@ -204,6 +206,7 @@ func (a *Apply) pendingFrom() uint64 { return a.pending.low }
 func (a *Apply) apply(ev applyEvent, out *Output) {
 	changes := a.state.Store().Changes()
 	_, costBefore := a.state.Cost()
+	a.committedAt = ev.CommittedAt
 	for i := range ev.Entries {
 		a.noteReplay(ev.Entries[i].Index)
 		if err := a.applyEntry(&ev.Entries[i]); err != nil {
@@ -280,6 +283,10 @@ func (a *Apply) reply(id state.RequestID, r *state.Result) {
 	}
 	if req := a.pending.take(id.Seq); req != nil {
 		req.turn.cost, _ = a.state.Cost()
+		if req.Timing != nil {
+			req.Timing.Agreed.Store(a.committedAt)
+			req.Timing.Cost.Store(int64(req.turn.cost))
+		}
 		a.complete(req, Reply{Result: r, Term: raft.Term(a.state.AppliedTerm())})
 	}
 }

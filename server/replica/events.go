@@ -84,6 +84,8 @@ type (
 	applyEvent struct {
 		Entries []raft.Entry
 		Bytes   int
+		// CommittedAt is the Timing.Agreed of the last entry.
+		CommittedAt int64
 	}
 	// restoreEvent (core → apply) asks to replace the state with an installed snapshot.
 	restoreEvent struct{ Meta raft.SnapshotMeta }

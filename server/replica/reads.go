@@ -120,6 +120,11 @@ func (c *Core) readReady(ready raft.ReadReady, out *Output) {
 func (c *Core) passOnReads(round []*Request, ready raft.ReadReady, out *Output) {
 	c.reads.passedOn += uint64(len(round))
 	c.markUnrevoked(round, ready.Term)
+	for _, r := range round {
+		if r.Timing != nil {
+			r.Timing.Agreed.Store(c.batchTime())
+		}
+	}
 	out.Events = append(out.Events, readyEvent{Index: ready.Index, Term: ready.Term, Now: c.now, Requests: round})
 }
 

@@ -90,6 +90,9 @@ func (c *Core) admit(r *Request, lane *outstanding, cost time.Duration) {
 	t := &c.turns
 	t.window.admitted(r, t.main.cost()+t.modest.cost())
 	r.turn.lane, r.turn.laneMark, r.turn.flowMark = lane, lane.add(cost), t.flowOf(r).inFlight.add(cost)
+	if r.Timing != nil {
+		r.Timing.Admitted.Store(c.batchTime())
+	}
 	if lane == &t.main {
 		t.window.burst, t.movedAt = t.window.burst+cost, c.now
 	}

@@ -34,6 +34,9 @@ type Report struct {
 	OpenPeerURLs []string `json:"open_peer_urls,omitempty"`
 	// Certificates is empty without TLS, and in the reports of release 0.6 and older.
 	Certificates []Certificate `json:"certificates,omitempty"`
+	// LeaderChange and Pause are nil before the first such event, and in the reports of release 0.6 and older.
+	LeaderChange *LeaderChange `json:"leader_change,omitempty"`
+	Pause        *Pause        `json:"pause,omitempty"`
 }
 
 // Certificate is the earliest expiry among the certificates that a member uses from one file.

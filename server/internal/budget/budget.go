@@ -23,6 +23,9 @@ import (
 	"errors"
 	"math"
 	"time"
+
+	"github.com/holdfast-db/holdfast/server/internal/activity"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
 // Kind says what memory is used for.
@@ -121,6 +124,11 @@ func (b *Budget) Take(ctx context.Context, c *Conn, kind Kind, bytes int64, pati
 	if w == nil {
 		return Hold{}, ErrExhausted
 	}
+	part := activity.Queue
+	if w.ownShare && kind != Rows { // the client has yet to take its earlier responses
+		part = activity.Reader
+	}
+	defer activity.TraceOf(ctx).Time(part, stopwatch.Start())
 	if err := h.await(ctx, w, patience); err != nil && h.lane.cancel(h.account, w) {
 		return Hold{}, err
 	}

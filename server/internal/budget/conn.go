@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -26,6 +28,11 @@ type Conn struct {
 	Writes replica.Flow
 	// Proven is the user whose password the connection's last login has presented, or nil.
 	Proven atomic.Pointer[auth.User]
+	// Login is the last valid token that the connection has presented, or nil. It only names the user in diagnostics.
+	Login atomic.Pointer[Login]
+	// Remote is the client's address, or nil. It is set before the first request.
+	Remote   net.Addr
+	Accounts activity.Conn
 
 	scans, hashes semaphore
 
@@ -37,6 +44,9 @@ type Conn struct {
 	unsent map[Response]Kind
 	closed bool
 }
+
+// Login is a token with its user.
+type Login struct{ Token, User string }
 
 // Response holds memory until it is sent.
 type Response interface {
@@ -80,8 +90,9 @@ func (c *Conn) HasUnsent(kind Kind) bool {
 	return c.Sending[kind].Load() > 0
 }
 
-// Close releases the unsent responses of a connection that has ended.
+// Close releases the accounts and unsent responses of a connection that has ended.
 func (c *Conn) Close() {
+	c.Accounts.Close()
 	c.mu.Lock()
 	unsent := c.unsent
 	c.unsent, c.closed = nil, true
@@ -118,6 +129,7 @@ type semaphore struct {
 
 func (s *semaphore) acquire(ctx context.Context, size int) (release func(), err error) {
 	s.once.Do(func() { s.held = make(chan struct{}, size) })
+	defer activity.TraceOf(ctx).Time(activity.Queue, stopwatch.Start())
 	select {
 	case s.held <- struct{}{}:
 		return func() { <-s.held }, nil

@@ -43,8 +43,9 @@ type account struct {
 }
 
 type waiter struct {
-	bytes   int64
-	granted chan struct{}
+	bytes    int64
+	granted  chan struct{}
+	ownShare bool // the connection had used up its own share when the wait began
 }
 
 func (l *lane) withinFloor(a *account, bytes int64) bool { return a.used+bytes <= l.floor }
@@ -92,7 +93,7 @@ func (l *lane) enqueue(a *account, bytes int64, bounded bool) *waiter {
 	if bounded && len(a.queue) >= waitersMax {
 		return nil
 	}
-	w := &waiter{bytes: bytes, granted: make(chan struct{})}
+	w := &waiter{bytes: bytes, granted: make(chan struct{}), ownShare: !l.withinShare(a, bytes)}
 	a.queue = append(a.queue, w)
 	l.serve(a)
 	return w

@@ -65,6 +65,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	}
 	c := &clientConn{Conn: socket.New(conn), limit: l.limit}
 	c.local = budget.Addr{Addr: conn.LocalAddr(), Conn: &c.memory}
+	c.memory.Remote = conn.RemoteAddr()
 	return c, nil
 }
 

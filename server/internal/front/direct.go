@@ -1,14 +1,15 @@
 package front
 
 import (
+	"context"
 	"log/slog"
 	"sync"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
@@ -39,6 +40,7 @@ func (f *Front) serveDirectly(s *rpc.Server, svc *api.Service) {
 		m := &directMethod{front: f, service: svc, path: method, counts: f.metrics.Method(method)}
 		m.requests.New = func() any {
 			r := &directRequest{method: m, request: newRequest()}
+			r.observed = observed{front: f, path: method, counts: m.counts, request: r.request}
 			r.onReady, r.onReserved = r.ready, r.answer
 			return r
 		}
@@ -59,20 +61,38 @@ type directMethod struct {
 func (m *directMethod) begin(call rpc.DirectCall) bool {
 	ctx, memo := call.Context(), call.Memo()
 	if *memo == nil && api.KnownClient(ctx) {
-		*memo = m.front.metrics.Client(ctx)
+		*memo = &directClient{version: m.front.metrics.Client(ctx)}
 	}
-	client, known := (*memo).(metrics.Client)
+	client, known := (*memo).(*directClient)
 	if !known || m.front.log.Enabled(ctx, slog.LevelDebug) {
 		return false
 	}
 	r := m.requests.Get().(*directRequest)
-	r.call, r.began = call, stopwatch.Start()
-	if api.DecodeShared(call.Message(), r.request) != nil || !m.service.Begin(ctx, r.request, &r.outcome, r.onReady) {
+	r.call, r.observed.trace = call, activity.Trace{Context: ctx, Began: stopwatch.Start()}
+	r.observed.account, r.observed.requestBytes = client.accountAt(ctx, m.front), int64(len(call.Message()))
+	if api.DecodeShared(call.Message(), r.request) != nil || !m.service.Begin(&r.observed.trace, r.request, &r.outcome, r.onReady) {
 		r.recycle()
 		return false
 	}
-	m.counts.Began(client) // r and call may already belong to another request
+	m.counts.Began(client.version) // r and call may already belong to another request
 	return true
+}
+
+// directClient caches what follows from the metadata of a connection's requests.
+type directClient struct {
+	version metrics.Client
+	account *activity.Account
+}
+
+// accountAt returns the client's account, or nil if the member doesn't know the user yet.
+func (c *directClient) accountAt(ctx context.Context, f *Front) *activity.Account {
+	if authOn := f.member.Auth().Enabled(); c.account == nil || authOn != (c.account.User != "") {
+		c.account = nil
+		if user := f.guard.UserOf(ctx); authOn == (user != "") {
+			c.account = f.accountOf(ctx, user)
+		}
+	}
+	return c.account
 }
 
 // directRequest is a request on the fast path. It has one owner at a time, which passes it on with its last access:
@@ -82,10 +102,10 @@ func (m *directMethod) begin(call rpc.DirectCall) bool {
 // Cancellation, a deadline or a closed connection skips none of the steps up to Finish. The member therefore never
 // completes a request that has been recycled.
 type directRequest struct {
-	method  *directMethod
-	call    rpc.DirectCall
-	began   stopwatch.Watch
-	request proto.Message // points into call.Message
+	method   *directMethod
+	call     rpc.DirectCall
+	observed observed
+	request  proto.Message // points into call.Message
 	// The method values ready and answer, cached because creating a method value allocates.
 	onReady    func()
 	onReserved func(any, error)
@@ -93,7 +113,7 @@ type directRequest struct {
 }
 
 func (r *directRequest) recycle() {
-	r.call = nil
+	r.call, r.observed.trace.Context, r.observed.account = nil, nil, nil
 	proto.Reset(r.request)
 	r.outcome.Reset()
 	r.method.requests.Put(r)
@@ -110,24 +130,20 @@ func (r *directRequest) Finish() {
 	response, decided, err := r.outcome.Response()
 	switch {
 	case !decided:
-		r.call.Handle(metrics.WithBegan(r.call.Context(), r.began))
+		r.call.Handle(&activity.Trace{Context: r.call.Context(), Began: r.observed.trace.Began})
 		r.recycle()
 	case err != nil:
 		r.answer(nil, err)
 	default:
-		r.method.front.responses.Reserve(r.call.Context(), response, r.onReserved)
+		r.method.front.responses.Reserve(&r.observed.trace, response, r.onReserved)
 	}
 }
 
 func (r *directRequest) answer(response any, err error) {
-	m, ctx, took := r.method, r.call.Context(), r.began.Elapsed()
 	if err != nil {
-		err = retryable(ctx, m.path, err)
+		err = retryable(r.call.Context(), r.method.path, err)
 	}
-	m.counts.Ended(ctx, err, took)
-	if took > m.front.set.WarningUnary {
-		m.front.logSlow(ctx, time.Now().Add(-took), took, m.path, r.request, response)
-	}
+	r.observed.end(response, err)
 	r.call.Answer(response, err)
 	r.recycle()
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
@@ -26,7 +28,7 @@ type Front struct {
 	tracer    *tracing.Tracer // nil if tracing is disabled
 	member    Member
 	responses *api.Responses
-	slow      logging.Rate
+	activity  *activity.Registry
 	readiness readiness
 
 	addresses *Addresses
@@ -40,11 +42,16 @@ type Front struct {
 	webSockets     webSockets
 	droppedWatches logging.Repeats
 	failedLogins   logging.Repeats
+	failures       logging.Repeats
+	slow, failed   logging.Rate
+	unknown        budget.Conn // stands for the connection of requests that have none
 }
 
 // Member is the member that a Front exposes to clients.
 type Member interface {
 	api.Backend
+	// Activity returns the record of the member's clients.
+	Activity() *activity.Registry
 	// Report describes the member and its conditions.
 	Report() reason.Report
 	// ReplayProgress returns a counter that increases while the member replays its WAL at startup.
@@ -58,7 +65,7 @@ type Member interface {
 // New returns the servers for a member's addresses.
 func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, tracer *tracing.Tracer, member Member, addresses *Addresses) *Front {
 	f := &Front{
-		set: set, log: log, metrics: counts, tracer: tracer, member: member, addresses: addresses,
+		set: set, log: log, metrics: counts, tracer: tracer, member: member, addresses: addresses, activity: member.Activity(),
 		responses: api.NewResponses(int64(set.ResponseMemoryBytes), set.Limits.ResponseBytes, cmp.Or(set.Seams.ResponseTimeout, set.RequestTimeout())),
 	}
 	f.readiness.ready = f.newHealthHandler().ready

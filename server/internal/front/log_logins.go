@@ -18,11 +18,11 @@ import (
 
 // logFailedLogin logs an Authenticate request that failed because of wrong credentials. Clients retry such requests, so
 // the log is rate-limited per host and user. The user name is logged only if the user exists, because an unknown name
-// may be a password typed into the wrong field.
-func (f *Front) logFailedLogin(ctx context.Context, request any, err error) {
+// may be a password typed into the wrong field. The result reports whether the request was such a login.
+func (f *Front) logFailedLogin(ctx context.Context, request any, err error) bool {
 	login, ok := request.(*pb.AuthenticateRequest)
 	if !ok || !errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
-		return
+		return false
 	}
 	user, reason := "", "unknown user"
 	if u := f.member.Auth().User(login.Name); u != nil {
@@ -32,6 +32,7 @@ func (f *Front) logFailedLogin(ctx context.Context, request any, err error) {
 	if times, due := f.failedLogins.Due(host+" "+user, time.Now()); due {
 		f.log.Warn("invalid authentication was requested", "user", user, "remote-host", host, "reason", reason, "times", times)
 	}
+	return true
 }
 
 // clientHost returns the IP address that a request came from, or "" for a Unix socket.

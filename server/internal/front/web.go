@@ -40,7 +40,7 @@ func (f *Front) newGateway(svc *api.Service, guard *api.Guard) http.Handler {
 		RequestBytesMax: f.set.MessageBytesMax(),
 	}
 	api.Register(conn, svc)
-	return gateway.New(conn)
+	return observeJSON(gateway.New(conn))
 }
 
 // accessFilter runs before any handler, as in etcd. It rewrites old paths,

@@ -60,6 +60,9 @@ func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Outpu
 		actor.Step(oneTick, out)
 		c.reported++
 	}
+	if id == replica.ToCore && c.reported > 0 { // the first tick also covers the start
+		d.notePause(time.Duration(passed-1) * tickInterval)
+	}
 	c.reported += passed
 	if rest := (replica.TickEvent{To: id, Ticks: passed}); id == replica.ToLog {
 		d.stepWAL(rest, out) // a tick can cause a WAL write, which the metrics must count

@@ -28,7 +28,7 @@ func (m *Member) Report() reason.Report {
 		Term: uint64(st.Raft.Term), Index: uint64(st.Raft.Commit), Applied: st.Applied, Revision: st.Revision, Bytes: st.Bytes,
 		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st), m.bootstrapConditions(&st)),
 	}
-	report.OpenPeerURLs = m.auth.openPeerURLs
+	report.OpenPeerURLs, report.LeaderChange, report.Pause = m.auth.openPeerURLs, m.driver.leaders.report(), m.driver.pauses.report()
 	// Don't use AllAlarms: it converts alarms to etcd's kinds, which turns state.AlarmConflict into CORRUPT.
 	alarms := st.Alarms
 	if own := (state.Alarm{Member: st.Member, Kind: state.AlarmNoSpace}); st.DiskFull && !slices.Contains(alarms, own) {

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"net/url"
 
@@ -12,6 +13,7 @@ import (
 // Connect creates the peer transport, which dials no peer before Start. The caller sets HTTP, DialTLS,
 // ListenTLS and Rejected in c; Connect sets the other fields.
 func (m *Member) Connect(c tcp.Config) (err error) {
+	c.Logger = slog.New(peerLog{m.log.Handler(), &m.driver.pauses})
 	m.driver.network, err = tcp.New(m.linkConfig(c))
 	return err
 }
@@ -21,7 +23,7 @@ func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 	c.Self, c.Advertise = m.hello, settings.URLStrings(set.AdvertisePeer)
 	c.Handler = &peerHandler{driver: m.driver, dialled: m.dialled}
 	c.Vet, c.Refused = m.checkPeer, m.noteRefused
-	c.Logger, c.NoRelay, c.Mark, c.Home = m.log, !set.PeerRelay, m.peerMark, m.home.atStart
+	c.NoRelay, c.Mark, c.Home = !set.PeerRelay, m.peerMark, m.home.atStart
 	if c.Vouched = set.VouchPeerURL != ""; c.Vouched {
 		m.log.Warn("--vouch-peer-url is set, so peers count this process without checking for a copy of its data directory; remove the flag once they can dial this member at its listed URL")
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
@@ -33,6 +35,8 @@ func (m *Member) Begun() { m.driver.runOrWake(actorSet(m.driver.pendingActors.Sw
 // for it.
 type directWrite struct {
 	request replica.Request
+	timing  replica.Timing
+	trace   *activity.Trace
 	member  *Member
 	body    state.Body
 	began   stopwatch.Watch
@@ -43,17 +47,17 @@ type directWrite struct {
 // stay queued until the next call of Begun. If Submit returns false, nothing was queued, and the caller must use
 // Propose instead.
 func (m *Member) Submit(caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
-	return m.SubmitFrom(nil, caller, body, ready)
+	return m.SubmitFrom(context.Background(), caller, body, ready)
 }
 
-// SubmitFrom is Submit for the client with the given flow. Package api finds this method through a type assertion.
-func (m *Member) SubmitFrom(flow *replica.Flow, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
+// SubmitFrom is Submit for the request with the given context. Package api finds this method and LookFrom through a type assertion.
+func (m *Member) SubmitFrom(ctx context.Context, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
 	encoded, err := state.EncodeBody(body)
 	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.unavailable() {
 		return false
 	}
-	w := &directWrite{member: m, body: body, began: stopwatch.Start(), ready: ready}
-	w.request = replica.Request{Kind: replica.Write, Body: encoded, Caller: caller, Flow: flow, Done: w.done}
+	w := &directWrite{member: m, trace: activity.TraceOf(ctx), body: body, began: stopwatch.Start(), ready: ready}
+	w.request = replica.Request{Kind: replica.Write, Body: encoded, Caller: caller, Flow: budget.FlowOf(ctx), Timing: &w.timing, Done: w.done}
 	m.metrics.Pending.Add(1)
 	m.driver.enqueue(&w.request)
 	return true
@@ -62,10 +66,11 @@ func (m *Member) SubmitFrom(flow *replica.Flow, caller auth.Caller, body state.B
 // done is called with the reply to the write. It records the metrics and passes the result to the ready callback
 // of Submit. It must not block, because it runs inside the actor that replies.
 func (w *directWrite) done(r replica.Reply) {
-	m := w.member
+	m, took := w.member, w.began.Elapsed()
+	m.traceRequest(w.trace, replica.Write, &w.timing, w.began, took)
 	m.publishReply(r)
 	m.metrics.Pending.Add(-1)
-	m.metrics.Proposed(w.body, r.Result, r.Err, w.began.Elapsed())
+	m.metrics.Proposed(w.body, r.Result, r.Err, took)
 	if r.Err != nil {
 		m.metrics.ProposalsFailed.Inc()
 	}
@@ -76,6 +81,8 @@ func (w *directWrite) done(r replica.Reply) {
 // no goroutine has to wait for it.
 type directRead struct {
 	request      replica.Request
+	timing       replica.Timing
+	trace        *activity.Trace
 	member       *Member
 	began        stopwatch.Watch
 	ready        func(*state.View, error)
@@ -90,6 +97,11 @@ var directReads = sync.Pool{New: func() any { return new(directRead) }}
 // Look implements api.Direct. It queues a request for a view of the state, which is later passed to the ready
 // callback. If Look returns false, nothing was queued, and the caller must use View instead.
 func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
+	return m.LookFrom(context.Background(), linearizable, ready)
+}
+
+// LookFrom is Look for the request with the given context.
+func (m *Member) LookFrom(ctx context.Context, linearizable bool, ready func(*state.View, error)) bool {
 	if m.unavailable() {
 		return false
 	}
@@ -97,7 +109,7 @@ func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
 	if r.request.Done == nil {
 		r.request.Done = r.done
 	}
-	r.request.Kind = replica.Read
+	r.request.Kind, r.request.Timing, r.trace = replica.Read, &r.timing, activity.TraceOf(ctx)
 	r.member, r.began, r.ready, r.linearizable = m, stopwatch.Start(), ready, linearizable
 	if linearizable {
 		m.driver.enqueue(&r.request)
@@ -109,7 +121,13 @@ func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
 
 func (r *directRead) done(reply replica.Reply) {
 	r.member.publishReply(reply)
-	if r.linearizable && r.began.Elapsed() > slowRead {
+	took := r.began.Elapsed()
+	if r.linearizable {
+		r.member.traceRequest(r.trace, replica.Read, &r.timing, r.began, took)
+	} else {
+		r.trace.Add(activity.Apply, took)
+	}
+	if r.linearizable && took > slowRead {
 		r.member.metrics.SlowReads.Inc()
 	}
 	ready, done := r.ready, r.request.Done

@@ -1,6 +1,8 @@
 package member
 
 import (
+	"time"
+
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
@@ -31,7 +33,11 @@ func (m *Member) publishHandOver(out *replica.Output) {
 	}
 	ticks := m.replica.Core.WriteTicks()
 	before := m.published.writeTicks.Swap(ticks)
-	if slow := uint64(settings.Ticks(m.set.ElectionMS)); before < slow && ticks >= slow && !m.dataDirRemoved() {
+	warned := &m.published.slowWriteLogged
+	*warned = *warned && ticks >= before
+	if timeout := time.Duration(m.set.ElectionMS) * time.Millisecond; !*warned && time.Duration(ticks)*tickInterval >= timeout &&
+		!m.driver.pauses.explains(timeout) && !m.dataDirRemoved() {
+		*warned = true
 		m.log.Warn("slow WAL write: the disk is slow or stalled", "dir", m.logDir(), "ms", ticks*settings.TickMS)
 	}
 }

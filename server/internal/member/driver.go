@@ -32,6 +32,10 @@ type driver struct {
 	log       *slog.Logger
 	metrics   *metrics.Metrics
 
+	walWrites, applyTurns longSteps
+	leaders               leaderChanges
+	pauses                pauses
+
 	// noRoomForSnapshot is the index of the last incoming snapshot that didn't fit on the disk.
 	noRoomForSnapshot atomic.Uint64
 	// receivedBytes counts the bytes written for snapshots from the leader.
@@ -137,7 +141,7 @@ func (d *driver) run(id replica.ActorID) {
 // The clock is read after the mailbox is drained, so before the actor processes an event, it has received every tick
 // that preceded the event's arrival.
 func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
-	actor, t := d.replica.Actor(id), &d.turns[id]
+	t := &d.turns[id]
 	if t.stopped {
 		return 0
 	}
@@ -157,20 +161,7 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	if passed > 0 {
 		d.deliverTicks(id, passed, out)
 	}
-	for _, ev := range events {
-		if replica.PersistOf(ev) == nil {
-			actor.Step(ev, out)
-			continue
-		}
-		d.stepWAL(ev, out)
-	}
-	if len(requests) > 0 {
-		actor.Step(replica.SubmitEvent{Requests: requests}, out)
-	}
-	actor.Flush(out)
-	if id == replica.ToApply {
-		d.timeApply(began)
-	}
+	d.process(id, events, requests, out)
 	d.afterFlush(id, passed > 0, out)
 	if out.Fatal != nil {
 		t.stopped = true
@@ -187,20 +178,46 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	return next
 }
 
+// process passes a batch of events and requests to actor id, and flushes the actor.
+func (d *driver) process(id replica.ActorID, events []replica.Event, requests []*replica.Request, out *replica.Output) {
+	actor := d.replica.Actor(id)
+	if id == replica.ToApply {
+		d.applyTurns.begin()
+	}
+	for _, ev := range events {
+		if replica.PersistOf(ev) != nil {
+			d.stepWAL(ev, out)
+			continue
+		}
+		if message := replica.MessageOf(ev); message != nil {
+			d.leaders.received(message)
+		}
+		actor.Step(ev, out)
+	}
+	if len(requests) > 0 {
+		actor.Step(replica.SubmitEvent{Requests: requests}, out)
+	}
+	actor.Flush(out)
+	if id == replica.ToApply {
+		d.timeApply(d.applyTurns.end())
+	}
+}
+
 // stepWAL passes ev to the log actor, which writes the WAL, and records in the metrics how many WAL batches and
 // syncs the event caused and how long it took. An event that only updates the commit index causes no batch or
 // sync.
 func (d *driver) stepWAL(ev replica.Event, out *replica.Output) {
 	log := d.replica.Log
-	before, began := log.Stats(), time.Now()
+	before := log.Stats()
+	d.walWrites.begin()
 	log.Step(ev, out)
-	took, after := time.Since(began), log.Stats()
+	took, after := d.walWrites.end(), log.Stats()
 	d.metrics.Written(after.Batches-before.Batches, after.Syncs-before.Syncs, took)
 }
 
-// timeApply records in the metrics how long the apply actor has worked since the given time, and logs a warning if
+// timeApply records in the metrics how long the apply actor has worked, and logs a warning if
 // the work was slow. It does nothing if no entries were applied since the last call.
-func (d *driver) timeApply(began time.Time) {
+func (d *driver) timeApply(took time.Duration) {
 	index := d.replica.Apply.State().AppliedIndex()
 	if index == d.appliedIndex {
 		return
@@ -208,7 +225,7 @@ func (d *driver) timeApply(began time.Time) {
 	entries := index - d.appliedIndex
 	d.appliedIndex = index
 	// Log at most once a second, because replaying the WAL at startup produces many slow batches.
-	if took := time.Since(began); d.metrics.Applied(took) && time.Since(d.slowApplyLogged) >= time.Second {
+	if d.metrics.Applied(took) && time.Since(d.slowApplyLogged) >= time.Second {
 		d.slowApplyLogged = time.Now()
 		d.log.Warn("apply request took too long", "took", took.String(), "expected-duration", d.metrics.SlowApply.String(),
 			"entries", entries, "index", index)
@@ -284,6 +301,8 @@ func (d *driver) logRaftEvent(ev raft.Event) {
 	attrs := []slog.Attr{slog.Uint64("term", uint64(ev.Term))}
 	if ev.Reason != raft.ReasonNone {
 		attrs = append(attrs, slog.String("reason", ev.Reason.String()))
+	} else if ev.Kind == raft.EventLeaderLost {
+		attrs = append(attrs, slog.String("reason", string(d.leaders.cause)))
 	}
 	if ev.Peer != 0 {
 		attrs = append(attrs, slog.String("peer", ev.Peer.String()))

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
@@ -33,6 +34,7 @@ type Member struct {
 	replica   *replica.Replica // set by Open
 	driver    *driver          // set by Open
 	published published
+	activity  *activity.Registry
 
 	streams atomic.Uint64 // the most recently assigned watch stream ID
 	backups chan struct{} // semaphore, held while a backup is being prepared
@@ -41,6 +43,7 @@ type Member struct {
 	monitor monitor
 	home    home
 
+	leaving    atomic.Bool   // see MarkLeaving
 	draining   chan struct{} // closed by EndStreams
 	endStreams sync.Once
 }
@@ -57,7 +60,7 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 	m := &Member{
 		set: set, log: log, metrics: counts, tracer: tracer, removed: removed, auth: auth, audit: newAudit(log),
 		backups: make(chan struct{}, 1), stopped: make(chan struct{}), draining: make(chan struct{}),
-		published: published{leaderLost: make(chan struct{}, 1)},
+		published: published{leaderLost: make(chan struct{}, 1)}, activity: activity.NewRegistry(),
 	}
 	m.published.stranding.Store(newStranding())
 	return m, nil
@@ -85,6 +88,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 		return errors.Join(err, m.replica.Close())
 	}
 	m.driver.afterFlush, m.driver.guard = m.publish, guard
+	m.driver.pauses.least = max(2*time.Duration(m.set.HeartbeatMS)*time.Millisecond, pauseMin)
 	m.driver.peers.grace = 2 * time.Duration(m.set.ElectionMS) * time.Millisecond
 	m.driver.peers.config = started.Joined
 	m.driver.peers.removed = m.published.removed

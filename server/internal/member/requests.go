@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -12,6 +14,7 @@ import (
 // waits for the reply.
 type call struct {
 	request replica.Request
+	timing  replica.Timing
 	member  *Member
 	reply   replica.Reply
 	done    chan struct{} // receives one value after reply is set
@@ -52,8 +55,12 @@ func (c *call) submit(ctx context.Context) (replica.Reply, error) {
 	if c.member.dataDirRemoved() {
 		return replica.Reply{}, api.ErrDataDirRemoved
 	}
+	kind, began := c.request.Kind, stopwatch.Start()
+	c.request.Timing = &c.timing
 	c.member.driver.submit(&c.request)
-	return c.wait(ctx)
+	reply, err := c.wait(ctx)
+	c.member.traceRequest(activity.TraceOf(ctx), kind, &c.timing, began, began.Elapsed())
+	return reply, err
 }
 
 func (m *Member) newCall(request replica.Request) *call {

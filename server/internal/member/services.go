@@ -9,7 +9,9 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/server/token"
@@ -74,6 +76,7 @@ func (m *Member) View(ctx context.Context, linearizable bool) (*state.View, erro
 		}
 		return reply.View, err
 	}
+	defer activity.TraceOf(ctx).Time(activity.Apply, stopwatch.Start())
 	c := m.newCall(request)
 	m.driver.mailboxes[replica.ToApply].put(replica.ReadLocalEvent{Request: &c.request})
 	reply, err := c.wait(ctx)

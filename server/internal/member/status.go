@@ -19,6 +19,7 @@ import (
 func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 	switch id {
 	case replica.ToCore:
+		m.noteLeader(out)
 		// While the core sleeps through ticks, changes of the log can't wait for a tick.
 		if ticked || len(out.Trace) > 0 || m.driver.turns[id].clock.sleeping() && m.logMoved() {
 			m.published.setRaft(m.replica.Core.Status())

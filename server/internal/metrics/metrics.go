@@ -45,6 +45,9 @@ type Metrics struct {
 	receiving       prometheus.Gauge
 	watchStreams    prometheus.Gauge
 	HandOvers       prometheus.Counter // of leadership, for the disk's sake
+	Pauses          prometheus.Counter
+	PausedSeconds   prometheus.Counter
+	ReaderSeconds   prometheus.Counter
 	logState        logState
 	DamageFound     prometheus.Counter // on the disk, while the member runs
 	DamageHealed    prometheus.Counter
@@ -68,6 +71,9 @@ func New(slowApply time.Duration) *Metrics {
 	m.watchStreams = m.gauge("etcd_debugging_mvcc_watch_stream_total", "Total number of watch streams.")
 	m.ClientReceived = m.counter("etcd_network_client_grpc_received_bytes_total", "The total number of bytes received from grpc clients.")
 	m.ClientSent = m.counter("etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients.")
+	m.Pauses = m.counter("holdfast_pauses_total", "The number of times that the member's process didn't run for two heartbeat intervals.")
+	m.PausedSeconds = m.counter("holdfast_paused_seconds_total", "The total duration of the member's pauses.")
+	m.ReaderSeconds = m.counter("holdfast_grpc_reader_wait_seconds_total", "The total time that unary calls have waited for their clients to take responses.")
 	m.times = m.newTimes()
 	m.requestTimes.vec = m.times.requests
 	for i := range m.rangeTimes {

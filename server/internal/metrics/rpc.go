@@ -86,31 +86,14 @@ func rpcType(m grpc.MethodInfo) string {
 }
 
 // done counts the end of a request.
-func (r *Method) done(ctx context.Context, err error, took time.Duration) {
+func (r *Method) done(ctx context.Context, err error, took time.Duration) codes.Code {
 	r.handling.Observe(took.Seconds())
 	if r.operationTime != nil && err == nil {
 		r.operationTime.Observe(took.Seconds())
 	}
-	r.handled[r.countedCode(ctx, err)].Inc()
-}
-
-// Unary counts unary requests around the next interceptor.
-func (m *Metrics) Unary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
-	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-		r := m.rpcs[info.FullMethod]
-		began, counted := ctx.Value(beganKey{}).(stopwatch.Watch)
-		if !counted {
-			began = stopwatch.Start()
-			r.Began(m.Client(ctx))
-		}
-		if r.inflight != nil {
-			r.inflight.Inc()
-			defer r.inflight.Dec()
-		}
-		resp, err := next(ctx, req, info, handler)
-		r.Ended(ctx, err, began.Elapsed())
-		return resp, err
-	}
+	code := r.countedCode(ctx, err)
+	r.handled[code].Inc()
+	return code
 }
 
 // Method returns the counters of a method.
@@ -129,25 +112,23 @@ func (r *Method) Began(client Client) {
 	r.started.Inc()
 	r.received.Inc()
 	client.requests.Inc()
+	if r.inflight != nil {
+		r.inflight.Inc()
+	}
 }
 
-type beganKey struct{}
-
-// WithBegan returns a context for a request that was counted when it began, so that Unary doesn't
-// count it again.
-func WithBegan(ctx context.Context, began stopwatch.Watch) context.Context {
-	return context.WithValue(ctx, beganKey{}, began)
-}
-
-// Ended counts its end.
-func (r *Method) Ended(ctx context.Context, err error, took time.Duration) {
+// Ended counts the end of a unary request, and returns the code under which the request was counted.
+func (r *Method) Ended(ctx context.Context, err error, took time.Duration) codes.Code {
+	if r.inflight != nil {
+		r.inflight.Dec()
+	}
 	if err == nil {
 		r.sent.Inc()
 		if r.operation != nil {
 			r.operation.Inc()
 		}
 	}
-	r.done(ctx, err, took)
+	return r.done(ctx, err, took)
 }
 
 // Stream counts streams and their messages around the next interceptor.

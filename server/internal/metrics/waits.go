@@ -35,3 +35,6 @@ func (r *Method) countedCode(ctx context.Context, err error) codes.Code {
 	}
 	return code
 }
+
+// OpenEnded reports whether calls of the method last for as long as clients choose.
+func (r *Method) OpenEnded() bool { return r.openEnded }

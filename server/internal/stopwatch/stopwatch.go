@@ -14,3 +14,6 @@ func Start() Watch { return Watch{time.Since(origin)} }
 
 // Elapsed returns the time since Start.
 func (w Watch) Elapsed() time.Duration { return time.Since(origin) - w.sinceOrigin }
+
+// Micros returns the time of Start, in microseconds since the process started.
+func (w Watch) Micros() int64 { return w.sinceOrigin.Microseconds() }
