@@ -17,18 +17,6 @@ import (
 	"github.com/holdfast-db/holdfast/server"
 )
 
-// What a client has asked for stays out of a support file, in both formats of the log.
-func TestLogLinesLoseTheirContent(t *testing.T) {
-	log := `{"level":"warn","msg":"request stats","request size":9,"request content":"key:\"secret\""}
-warn  request stats request size=9 request content=key:"secret"
-info  ready
-`
-	got := string(readLog("-", strings.NewReader(log)))
-	if strings.Contains(got, "secret") || strings.Count(got, "left out\n") != 2 || !strings.HasSuffix(got, "info  ready\n") {
-		t.Error(got)
-	}
-}
-
 func TestExpiredCertificateInBundle(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	now := time.Now()

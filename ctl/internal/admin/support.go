@@ -24,8 +24,9 @@ import (
 
 const supportHelp = `Collect a support bundle: the findings of "holdfast doctor", the status and metrics of all
 members, and this member's settings, file list and logs. The bundle contains no keys, values,
-passwords or private keys: request content is removed from log lines, and secrets from
-settings. It is a .tar.gz of text files; review it before you send it.
+passwords or private keys: log lines keep only the fields that are known to have none, and
+secrets are removed from settings. Names of users and roles, and addresses, remain. The bundle
+is a .tar.gz of text files; review it before you send it.
 
 The logs are the files named by --log-outputs and --log; "--log -" reads standard input.`
 
@@ -179,7 +180,7 @@ func readLog(name string, stdin io.Reader) []byte {
 	lines := bufio.NewReader(source)
 	for {
 		line, err := lines.ReadString('\n')
-		b.WriteString(withoutContent(line))
+		b.WriteString(withoutKeys(line))
 		if b.Len() > 2*logBytesMax { // standard input has no end to seek
 			b.Next(b.Len() - logBytesMax)
 		}
@@ -187,16 +188,4 @@ func readLog(name string, stdin io.Reader) []byte {
 			return b.Bytes()
 		}
 	}
-}
-
-// contentField is the field of log lines that has a request's keys. It is the last one.
-const contentField = "request content"
-
-// withoutContent cuts a request's content off a log line, in either format.
-func withoutContent(line string) string {
-	before, _, found := strings.Cut(line, contentField)
-	if !found {
-		return line
-	}
-	return before + contentField + " left out\n"
 }

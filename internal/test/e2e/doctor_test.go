@@ -5,6 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
+	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
 // TestDoctorAndSupport: the doctor finds nothing in a cluster that is well, and names the member that is down. What
@@ -16,7 +22,7 @@ func TestDoctorAndSupport(t *testing.T) {
 	for _, m := range c.Members {
 		initial = append(initial, m.Name+"="+m.PeerURL)
 	}
-	must(connect(t, c.Endpoints()...).Put(patient(t), "topsecretkey", "topsecretvalue"))(t)
+	sendMarkedRequests(t, connect(t, m.ClientURL), "topsecretkey", "topsecretvalue")
 	settings := []string{"--", "--name=" + m.Name, "--data-dir=" + m.DataDir, "--initial-advertise-peer-urls=" + m.PeerURL, "--listen-peer-urls=" + m.PeerURL,
 		"--advertise-client-urls=" + m.ClientURL, "--listen-client-urls=" + m.ClientURL, "--initial-cluster=" + strings.Join(initial, ","), "--discovery-password=topsecretpassword"}
 	out, err := holdfast(t, append([]string{"doctor"}, settings...)...)
@@ -38,12 +44,45 @@ func TestDoctorAndSupport(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	text := string(must(exec.CommandContext(patient(t), "tar", "xzOf", file).Output())(t))
-	for _, want := range []string{"problem  member", "request content left out", "holdfast_build_info", "initial-cluster:", "0000000000000001.wal"} {
+	for _, want := range []string{"problem  member", `"request content":"left out"`, `"range-end":"left out"`, "request failed", "holdfast_build_info", "initial-cluster:", "0000000000000001.wal"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the file lacks %q", want)
 		}
 	}
+	if log := string(must(m.Log())(t)); !strings.Contains(log, "topsecretkey") || strings.Contains(log, "topsecretvalue") {
+		t.Error("the member's own log must have the keys, and no value")
+	}
 	if i := strings.Index(text, "topsecret"); i >= 0 {
 		t.Errorf("the file tells a secret: %s", text[max(0, i-200):i+40])
 	}
+}
+
+// sendMarkedRequests sends every kind of request that has a key or a value. Some of them fail.
+func sendMarkedRequests(t *testing.T, c *clientv3.Client, key, value string) {
+	ctx, conn := patient(t), c.ActiveConnection()
+	lease := must(c.Grant(ctx, 600))(t).ID
+	equal := []clientv3.Cmp{clientv3.Compare(clientv3.Value(key), "=", value)}
+	ops := []clientv3.Op{clientv3.OpPut(key, value, clientv3.WithLease(lease)), clientv3.OpGet(key, clientv3.WithPrefix()), clientv3.OpDelete(key + "2")}
+	for _, op := range append(ops, clientv3.OpTxn(equal, []clientv3.Op{clientv3.OpTxn(equal, ops, ops)}, ops)) {
+		must(c.Do(ctx, op))(t)
+	}
+	must(c.TimeToLive(ctx, lease, clientv3.WithAttachedKeys()))(t)
+	<-c.Watch(ctx, key, clientv3.WithRev(1))
+	_, putErr := c.Put(ctx, key, value, clientv3.WithLease(lease+1))
+	_, streamErr := must(pb.NewKVClient(conn).RangeStream(ctx, &pb.RangeRequest{Key: []byte(key), Revision: 1e9}))(t).Recv()
+	if putErr == nil || streamErr == nil {
+		t.Fatal("requests didn't fail:", putErr, streamErr)
+	}
+	locks, elections, name := v3lockpb.NewLockClient(conn), v3electionpb.NewElectionClient(conn), []byte(key)
+	held := must(locks.Lock(ctx, &v3lockpb.LockRequest{Name: name, Lease: int64(lease)}))(t)
+	must(locks.Unlock(ctx, &v3lockpb.UnlockRequest{Key: held.Key}))(t)
+	leader := must(elections.Campaign(ctx, &v3electionpb.CampaignRequest{Name: name, Lease: int64(lease), Value: []byte(value)}))(t).Leader
+	must(elections.Proclaim(ctx, &v3electionpb.ProclaimRequest{Leader: leader, Value: []byte(value)}))(t)
+	must(elections.Leader(ctx, &v3electionpb.LeaderRequest{Name: name}))(t)
+	must(must(elections.Observe(ctx, &v3electionpb.LeaderRequest{Name: name}))(t).Recv())(t)
+	must(elections.Resign(ctx, &v3electionpb.ResignRequest{Leader: leader}))(t)
+	must(c.UserAdd(ctx, "user", value))(t)
+	must(c.RoleAdd(ctx, "role"))(t)
+	must(c.RoleGrantPermission(ctx, "role", key, key+"z", clientv3.PermissionType(clientv3.PermRead)))(t)
+	must(c.RoleRevokePermission(ctx, "role", key, key+"z"))(t)
 }

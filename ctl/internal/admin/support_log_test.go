@@ -1,0 +1,57 @@
+package admin
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/server"
+)
+
+func TestLogLinesLoseTheirKeys(t *testing.T) {
+	const journal, same, dropped = "Jan 02 15:04:05 db1 holdfast[7]: ", "", "(unrecognized line left out)"
+	for line, want := range map[string]string{
+		`{"msg":"request stats","request size":9,"request content":"key:\"secret\""}`: `{"msg":"request stats","request size":9,"request content":"left out"}`,
+		journal + `{"role-name":"r","key":"secret","new":{"a":"secret"}}`:             journal + `{"role-name":"r","key":"left out","new":"left out"}`,
+		"2026-01-02T15:04:05Z\tinfo\ta.go:1\tgranted\t{\"range-end\":\"secret\"}\r":   "2026-01-02T15:04:05Z\tinfo\ta.go:1\tgranted\t{\"range-end\":\"left out\"}",
+		`{"error":"key \"secret\" has no lease"}`:                                     `{"error":"key \"…\" has no lease"}`,
+		`holdfast: key "secret": bad version`:                                         `holdfast: key "…": bad version`,
+		`warn  request stats request content=key:"secret"`:                            `warn  request stats request content left out`,
+
+		`{"msg":"granted","key":"secret`: dropped,
+		`secret","index":7}`:             dropped,
+		`secret`:                         dropped,
+
+		`{"index":18446744073709551615}`:            same,
+		"2026-01-02T15:04:05Z\tinfo\ta.go:1\tready": same,
+		"info  ready":                                          same,
+		journal + "panic: wal: bad offset":                     same,
+		"example.com/wal.(*Log).Append(0xc000, {0x1?, ...})":   same,
+		"\t/src/wal/log.go:12 +0x1d":                           same,
+		"Jan 02 15:04:05 db1 systemd[1]: Main process exited.": same,
+	} {
+		if want == same {
+			want = line
+		}
+		if got := string(readLog("-", strings.NewReader(line+"\n"))); got != want+"\n" {
+			t.Errorf("%s\n got %s want %s", line, got, want)
+		}
+	}
+}
+
+// No key survives, whatever it contains, and wherever a long line is split in two.
+func FuzzWithoutKeys(f *testing.F) {
+	for cut := range uint(200) {
+		f.Add(`]: panic: {"msg":"`, cut)
+	}
+	f.Fuzz(func(t *testing.T, text string, cut uint) {
+		var log bytes.Buffer
+		server.NewLogger(&log, slog.LevelInfo).Info("granted", "key", text+"MARK"+text, "index", 7)
+		line := log.String()
+		cut %= uint(len(line))
+		if got := withoutKeys(line[:cut]) + withoutKeys(line[cut:]); strings.Contains(got, "MARK") {
+			t.Error(got)
+		}
+	})
+}
