@@ -7,6 +7,7 @@
 //	console       console
 //	coordination  lock, elect, lease
 //	admin         status, health, member, move-leader, alarm, doctor, support, cert
+//	diagnose      top, du
 //	access        user, role, auth
 //	backup        backup, restore, archive, export, import, check, recover, salvage, set-aside, wal
 package ctl
@@ -23,6 +24,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/backup"
 	"github.com/holdfast-db/holdfast/ctl/internal/console"
 	"github.com/holdfast-db/holdfast/ctl/internal/coordination"
+	"github.com/holdfast-db/holdfast/ctl/internal/diagnose"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys"
 	"github.com/holdfast-db/holdfast/ctl/internal/kv"
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
@@ -84,7 +86,7 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 		cmdline.Group("Server", serve.Commands()...),
 		cmdline.Group("Keys", append(keys.Commands(), kv.NewCommand(), console.NewCommand())...),
 		cmdline.Group("Coordination", coordination.Commands()...),
-		cmdline.Group("Cluster", admin.ClusterCommands()...),
+		cmdline.Group("Cluster", append(admin.ClusterCommands(), diagnose.Commands()...)...),
 		cmdline.Group("Access control", access.Commands()...),
 		cmdline.Group("Backup and recovery", backup.Commands()...),
 		more,

@@ -42,6 +42,9 @@ type memberStatus struct {
 	Links []reason.Link `json:"links,omitempty"`
 	// Certificates is empty without TLS, and for members that don't report their certificates.
 	Certificates []reason.Certificate `json:"certificates,omitempty"`
+	// LeaderChange and Pause are the last such events that the member knows of.
+	LeaderChange *reason.LeaderChange `json:"leader_change,omitempty"`
+	Pause        *reason.Pause        `json:"pause,omitempty"`
 
 	member     *pb.Member   // the listed member that advertises the endpoint, or nil
 	lists      []*pb.Member // the endpoint's own member list, or nil
@@ -141,7 +144,7 @@ func (r *memberStatus) addReport(report *reason.Report) {
 	}
 	r.reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
 	r.openPeerURLs = report.OpenPeerURLs
-	r.Certificates = report.Certificates
+	r.Certificates, r.LeaderChange, r.Pause = report.Certificates, report.LeaderChange, report.Pause
 	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
 	if r.ID != "" {
 		r.Lineage = cmp.Or(r.Lineage, report.Lineage) // a proxy may drop the header

@@ -24,6 +24,7 @@ type Overview struct {
 	Members  []MemberOverview `json:"members"`
 	Links    []LinkOverview   `json:"links"`
 	Findings []Finding        `json:"findings"`
+	Events   []string         `json:"events"` // the last change of leader, and pauses
 	Alarms   []string         `json:"alarms"`
 	Verdict  string           `json:"verdict"` // the error with which status would exit, or ""
 }
@@ -45,7 +46,7 @@ type LinkOverview struct {
 // Survey queries all members. The connection is kept for later surveys, and closed when ctx ends.
 func (m *Monitor) Survey(ctx context.Context) Overview {
 	rows, err := m.view.collect(ctx)
-	o := Overview{Findings: findingsOf(rows)}
+	o := Overview{Findings: findingsOf(rows), Events: eventsOf(rows)}
 	if err != nil {
 		o.Verdict = err.Error()
 	}

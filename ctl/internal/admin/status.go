@@ -32,7 +32,8 @@ data or a certificate that expires, don't change the exit code; in a script, che
 with "holdfast doctor".
 
 The links between members are listed if any is one-way, relayed or down. Such a link is a
-warning, and doesn't change the exit code either.
+warning, and doesn't change the exit code either. Nor do the lines about the last change of
+leader, with its reason, and about members whose processes were paused in the last day.
 
 The command needs no quorum. If no member can list the others, or login is impossible, the
 table shows only the given endpoints, so pass all of them.
@@ -187,6 +188,9 @@ func printStatus(w io.Writer, rows []memberStatus, color bool) error {
 	var text strings.Builder
 	if line := linksLine(linksOf(rows)); line != "" {
 		fmt.Fprintf(&text, "\n%s\n", line)
+	}
+	if events := eventsOf(rows); len(events) > 0 {
+		fmt.Fprintf(&text, "\n%s\n", strings.Join(events, "\n"))
 	}
 	for _, f := range findingsOf(rows) {
 		if color && f.Problem {

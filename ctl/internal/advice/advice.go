@@ -74,7 +74,7 @@ var ByCode = map[reason.Code]string{
 		"\non each member of the other sides: stop it, list all members in --initial-cluster, remove --force-new-cluster if it is set, and run holdfast recover --set-aside DIR" +
 		"\nthen start it with --initial-cluster-state=existing, after holdfast member add if the kept side doesn't list it",
 
-	reason.AlarmNoSpace: "delete keys (holdfast del PREFIX --prefix), compact their old versions (holdfast compaction REVISION --physical, with the revision that " +
+	reason.AlarmNoSpace: "see what fills the quota (holdfast du), delete keys (holdfast del PREFIX --prefix), compact their old versions (holdfast compaction REVISION --physical, with the revision that " +
 		"holdfast status shows afterwards), or raise --quota-backend-bytes on all members; then allow writes again: holdfast alarm disarm",
 	reason.AlarmCorrupt:  "holdfast status names the member whose data differs. Keep a copy of that data; once the member is replaced or removed: holdfast alarm disarm",
 	reason.AlarmConflict: "keep that member's data: it may have acknowledged writes that the cluster lacks, and holdfast salvage exports them. Once you have chosen a side: holdfast alarm disarm",
