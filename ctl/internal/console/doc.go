@@ -1,5 +1,5 @@
 // Package console implements "holdfast console": a web page on a loopback address that shows and edits a cluster's
-// keys, and shows its leases, locks and members.
+// keys, and shows its leases, locks, members, clients and use of space.
 //
 // The process is a client of etcd's API with the credentials of its user. guard.go decides which HTTP requests may use
 // those credentials, and server.go lists what a request can do.

@@ -31,6 +31,7 @@ const (
 	kindSteps       = "steps"       // a rollback needs several transactions; nothing was written
 	kindUnavailable = "unavailable" // a temporary failure; the page repeats a read
 	kindUnknown     = "unknown"     // a write may or may not have been applied
+	kindUnsupported = "unsupported" // the server lacks the operation
 	kindRefused     = "refused"     // any other error
 )
 

@@ -63,6 +63,7 @@ type request struct {
 	Locks    []key  `json:"locks"`    // that the page has shown recently
 	Value    value  `json:"value"`
 	Syntax   string `json:"syntax"` // of Value: "json", "toml", "yaml" or ""
+	By       string `json:"by"`     // the grouping of clients
 }
 
 // span returns the key or the prefix.
@@ -83,6 +84,8 @@ func newServer(c *cluster, token string, readOnly bool) *server {
 		return map[string]any{"read_only": readOnly, "endpoints": c.config.Endpoints, "user": c.user}, nil
 	})
 	s.handle("cluster", func(context.Context, *request) (any, error) { return c.survey(), nil })
+	s.handle("top", c.top)
+	s.handle("du", c.usage)
 	s.handle("check", func(_ context.Context, q *request) (any, error) {
 		data, err := q.Value.bytes()
 		if bad := checkSyntax(q.Syntax, data); bad != nil {

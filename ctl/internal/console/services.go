@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -21,7 +22,7 @@ import (
 
 // The limits of the view.
 const (
-	leasesMax       = 200
+	leasesMax       = 500
 	leasesReadMax   = 1000 // that are asked for their keys
 	keysPerLeaseMax = 10
 	listBytesMax    = 1 << 20 // of a response that lists leases or a lease's keys; the API has no limit for those
@@ -30,18 +31,20 @@ const (
 
 // leasedKey is a key with a lease.
 type leasedKey struct {
-	Key     key    `json:"key"`
-	Value   string `json:"value"` // an excerpt
-	Created int64  `json:"created"`
-	Lease   string `json:"lease"`
-	Owner   string `json:"owner"` // the process, if "holdfast lock" created the key
+	Key     key       `json:"key"`
+	Value   string    `json:"value"` // an excerpt
+	Created int64     `json:"created"`
+	Lease   string    `json:"lease"`
+	Owner   string    `json:"owner"`            // the process, if "holdfast lock" created the key
+	Host    string    `json:"host"`             // of Owner
+	Started time.Time `json:"started,omitzero"` // of Owner, by the clock of Host
 	lease   int64
 }
 
 func leasedKeyOf(kv *mvccpb.KeyValue) leasedKey {
 	k := leasedKey{Key: key(kv.Key), Value: excerpt(kv.Value), Created: kv.CreateRevision, Lease: leaseText(kv.Lease), lease: kv.Lease}
 	if owner := keyspace.LockOwnerOf(kv.Value); owner != nil {
-		k.Owner = owner.String()
+		k.Owner, k.Host, k.Started = owner.String(), key(owner.Host).String(), owner.Started
 	}
 	return k
 }

@@ -35,6 +35,7 @@ type consoleCluster struct {
 	t        *testing.T
 	holdfast string
 	root     *clientv3.Client
+	alice    *tls.Config
 	flags    []string // connect as alice, by her certificate
 }
 
@@ -105,7 +106,8 @@ func consoleStartCluster(t *testing.T) *consoleCluster {
 	}
 	c.retry(func(ctx context.Context) (any, error) { return c.root.AuthEnable(ctx) })
 
-	alice, err := ca.Client("alice").GetClientCertificate(nil)
+	c.alice = ca.Client("alice")
+	alice, err := c.alice.GetClientCertificate(nil)
 	c.must(err)
 	cert, key := filepath.Join(t.TempDir(), "alice.crt"), filepath.Join(t.TempDir(), "alice.key")
 	c.must(consolePair(t, alice).Write(cert, key))

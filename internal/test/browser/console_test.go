@@ -36,7 +36,7 @@ func consoleValue(replicas int) string {
 	return fmt.Sprintf("{\n  \"listen\": \":8443\",\n  \"replicas\": %d,\n  \"database\": \"db-1.internal:5432\"\n}\n", replicas)
 }
 
-// TestConsole uses every feature of the console against three members with TLS. The leader is killed during the first
+// TestConsole uses the console as a restricted user, against three members with TLS. The leader is killed during the first
 // edit, and stays down.
 func TestConsole(t *testing.T) {
 	c := &consoleTest{consoleTab: consoleTab{t, page(t)}, cluster: consoleStartCluster(t)}
@@ -50,6 +50,7 @@ func TestConsole(t *testing.T) {
 	c.run(emulation.SetFocusEmulationEnabled(true), chromedp.Navigate(address))
 
 	c.browseByKeyboard()
+	c.diagnosisUnavailable()
 	c.editDuringFailover()
 	c.clusterView()
 	c.conflict()
@@ -171,7 +172,6 @@ func (c *consoleTest) clusterView() {
 		return ""
 	})
 	c.shows("#cluster", "1 of 3 members can't serve clients", "2 of 3", "of the 2.0 GiB quota", "Alarms none")
-	c.holds("#links", `e.querySelectorAll(".good").length === 1 && e.querySelectorAll(".bad").length === 2`)
 	c.holds("#members", `/(leader|follower)\s+ok\s+\d+\s+\d+\s+0\s+[\d.]+ (Ki)?B of/.test(e.innerText)`)
 	consoleAwait(c.t, func() string {
 		status, _ := exec.Command(c.cluster.holdfast, append([]string{"status"}, c.cluster.flags...)...).Output() // a member is down
@@ -181,6 +181,10 @@ func (c *consoleTest) clusterView() {
 		}
 		return ""
 	})
+	if *consoleServer == "" { // etcd reports neither links nor events
+		c.holds("#links", `e.querySelectorAll(".good").length === 1 && e.querySelectorAll(".bad").length === 2`)
+		c.shows("#events", "last change of leader", "reason:")
+	}
 	c.screenshot("cluster")
 	c.click("#to-keys")
 }
@@ -257,24 +261,29 @@ func (c *consoleTest) servicesAndLocks() {
 	c.cluster.put("services/web/10.0.0.1:80", "zone a", clientv3.WithLease(c.cluster.grant()))
 	c.click("#to-services")
 	c.shows("#service-notes", "may not list all leases")
-	c.shows("#locks", "app/migration lock", fmt.Sprintf("holder %x", holder), fmt.Sprintf("waiter 1 %x", waiter), "app/scheduler election or service", "oldest node-a", "node-b")
-	c.shows("#locks", "app/report lock", "holder 1f", "process 812 on <b>web-1, started 2026-01-02T03:04:05Z")
+	c.shows("#locks", "app/migration unknown – 1", "app/report <b>web-1", "app/scheduler election or service node-a – 1")
+	c.holds("#locks", `!/[0-9a-f]{12}/.test(e.innerText)`)
+	for range 3 {
+		c.click("#locks [aria-expanded=false]")
+	}
+	c.shows("#locks", fmt.Sprintf("holder app/migration/%x", holder), fmt.Sprintf("waiter 1 app/migration/%x", waiter), "oldest node-a", "node-b")
+	c.shows("#locks", "holder process 812 on <b>web-1, started 2026-01-02T03:04:05Z", "app/report/1f")
 	c.holds("#registrations", `!e.innerText.includes("app/report")`)
 	c.shows("#registrations", "services/door-lock/", "services/web/", "10.0.0.1:80", "zone a", "min of 60 min")
-	c.shows("#leases", fmt.Sprintf("%x", holder), "of 60 min", fmt.Sprintf("app/migration/%x", holder))
+	c.shows("#leases", fmt.Sprintf("app/migration/%x", holder), fmt.Sprintf("of 60 min %x", holder))
 	c.holds("#services", `!e.innerText.includes("secret")`)
 	c.screenshot("services")
 	c.cluster.retry(func(ctx context.Context) (any, error) {
 		return c.cluster.root.Delete(ctx, fmt.Sprintf("app/migration/%x", holder))
 	})
-	c.shows("#locks", fmt.Sprintf("holder %x", waiter))
+	c.shows("#locks", fmt.Sprintf("holder app/migration/%x", waiter)) // the details stay open
 }
 
 func (c *consoleTest) narrowAndDark() {
 	c.resize(360, 740, "dark")
 	c.holds("body", `getComputedStyle(e).backgroundColor.match(/\d+/g).every(n => n < 64)`)
 	c.open("key", consoleKey)
-	for _, view := range [][2]string{{"keys", "#value"}, {"services", "#locks li"}, {"cluster", "#members"}} {
+	for _, view := range [][2]string{{"keys", "#value"}, {"services", "#locks .details"}, {"cluster", "#members"}} {
 		c.click("#to-" + view[0])
 		c.holds(view[1], "e && document.documentElement.scrollWidth <= innerWidth")
 		c.screenshot("narrow-" + view[0])

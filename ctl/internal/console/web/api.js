@@ -14,7 +14,7 @@
  * @typedef {{groups: Group[], count: number, revision: number}} Comparison
  * @typedef {{conflict: boolean, current: KeyRecord, lines?: Line[]}} Saved
  * @typedef {{count: number, revision: number, sample?: string[]}} Outcome
- * @typedef {{key: string, value: string, created: number, lease: string, owner: string}} LeasedKey
+ * @typedef {{key: string, value: string, created: number, lease: string, owner: string, host: string, started?: string}} LeasedKey
  * @typedef {{id: string, remaining: number, granted: number, keys: LeasedKey[], more: boolean}} Lease
  * @typedef {{name: string, kind: string, queue: LeasedKey[], count: number, note: string}} Lock
  * @typedef {{endpoint: string, name?: string, id?: string, role: string, state: string, term?: number, revision?: number,
@@ -22,7 +22,24 @@
  * @typedef {{problem: boolean, headline: string, cause: string, next: string}} Finding
  * @typedef {{name: string, state: string}} Link
  * @typedef {{members: Member[] | null, links: Link[] | null, findings: Finding[] | null, alarms: string[] | null,
- *   verdict: string}} Overview
+ *   events: string[] | null, verdict: string}} Overview
+ * @typedef {{key: string, key_truncated?: boolean, is_prefix?: boolean}} ReportedKey
+ * @typedef {{host: string, port?: string, user: string, library: string}} Identity
+ * @typedef {Record<"requests" | "errors" | "bytes_in" | "bytes_out" | "estimated_work_seconds" | "wait_seconds" | "connects" |
+ *   "leases_granted" | "leases_renewed", number>} Counts
+ * @typedef {Identity & {per_second: Counts, total: Counts, recent_method: string, connections: number, watchers: number,
+ *   watch_lag_revisions: number, watched?: ReportedKey}} Client
+ * @typedef {ReportedKey & {method: string, requests_per_second: number, bytes_per_second: number,
+ *   work_seconds_per_second: number, recent_client: Identity}} BusyKey
+ * @typedef {ReportedKey & {member: string, client: Identity, method: string, error?: string, count: number} &
+ *   Record<`${"age" | "queue" | "quorum" | "disk" | "apply" | "response" | "reader"}_ns`, number>} LoggedRequest
+ * @typedef {{interval_seconds: number, members: string[], unavailable: {member: string, error: string}[], clients: Client[],
+ *   more_clients: number, estimated_keys: BusyKey[], slow: LoggedRequest[], failed: LoggedRequest[]}} Activity
+ * @typedef {{keys: number, versions: number, live_bytes: number, history_bytes: number}} Size
+ * @typedef {ReportedKey & Size} UsageRow
+ * @typedef {{member: string, has_leader: boolean, revision: number, children: UsageRow[], other_children: number, others: Size,
+ *   total: Size, largest_keys: UsageRow[], most_versions: UsageRow[], outside_bytes: number, leases: number,
+ *   lease_bytes: number, used_bytes: number, quota_bytes: number}} Usage
  */
 
 /**
@@ -45,6 +62,8 @@
  *   "delete-prefix": Outcome,
  *   services: {leases: Lease[], locks: Lock[], notes: string[]},
  *   cluster: Overview,
+ *   top: Activity,
+ *   du: Usage,
  * }} Responses
  */
 

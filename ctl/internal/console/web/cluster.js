@@ -1,7 +1,7 @@
 // The view of the members. Every state and diagnosis comes from the code of "holdfast status".
 
 import {call} from "./api.js";
-import {banner, byId, bytes, gauge, h, table, update} from "./dom.js";
+import {banner, byId, bytes, figure, gauge, h, table, update} from "./dom.js";
 import {every, Task} from "./live.js";
 
 /** @typedef {import("./api.js").Member} Member */
@@ -28,6 +28,7 @@ const task = new Task(async signal => {
     findings.length > 0 && h("div", {id: "findings", class: "stack"}, ...findings.map(findingView)),
     h("div", {id: "members"}, table(["Member", "Role", "State", "Term", "Revision", "Lag", "Size"], members.map(memberRow))),
     links.length > 0 && h("div", {id: "links", class: "card"}, h("span", {class: "hint"}, "Links"), ...links.map(linkView)),
+    overview.events && h("div", {id: "events", class: "card"}, h("p", {class: "hint"}, "Events"), ...overview.events.map(line => h("p", {}, line))),
     h("p", {id: "surveyed", class: "hint"}, `Surveyed at ${new Date().toLocaleTimeString()}. Lag is the number of log entries that a member has yet to apply, compared with the most advanced member.`));
 }, () => {}, every(1000));
 
@@ -39,17 +40,6 @@ function usage(m) {
 /** @param {Member} m */
 function nameOf(m) {
   return m.name || m.id || m.endpoint;
-}
-
-/**
- * @param {string} id
- * @param {string} label
- * @param {string} value
- * @param {boolean} alarming
- * @param {string} [detail]
- */
-function figure(id, label, value, alarming, detail) {
-  return h("div", {id, class: "card"}, h("p", {class: "hint"}, label), h("b", {class: alarming && "bad"}, value), h("p", {class: "hint"}, detail));
 }
 
 /** @param {import("./api.js").Finding} finding */

@@ -83,7 +83,27 @@ export function plural(n, noun) {
 /** @param {number} n */
 export function bytes(n) {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(n, 1)) / 10));
-  return power ? `${(n / 1024 ** power).toFixed(1)} ${"KMGT"[power - 1]}iB` : `${n} B`;
+  return power ? `${(n / 1024 ** power).toFixed(1)} ${"KMGT"[power - 1]}iB` : `${Math.round(n)} B`;
+}
+
+/** Formats a count or a rate. Only a number below 10 keeps a fraction. */
+export const count = new Intl.NumberFormat("en", {maximumFractionDigits: 0, maximumSignificantDigits: 2, roundingPriority: "morePrecision"}).format;
+
+/** @param {number} seconds */
+export function duration(seconds) {
+  if (seconds < 120) return `${Math.floor(seconds)} s`;
+  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+}
+
+/**
+ * @param {string} id
+ * @param {string} label
+ * @param {string} value
+ * @param {boolean} alarming
+ * @param {string} [detail]
+ */
+export function figure(id, label, value, alarming, detail) {
+  return h("div", {id, class: "card"}, h("p", {class: "hint"}, label), h("b", {class: alarming && "bad"}, value), h("p", {class: "hint"}, detail));
 }
 
 /**

@@ -1,6 +1,7 @@
 // Starts the page and switches between its views.
 
 import {call, failureOf} from "./api.js";
+import {hideClients, showClients} from "./clients.js";
 import {hideCluster, showCluster} from "./cluster.js";
 import {hideDetail, showDetail} from "./detail.js";
 import {byId, inputById} from "./dom.js";
@@ -8,6 +9,7 @@ import {drafts} from "./editor.js";
 import {live, startPolling} from "./live.js";
 import {go, route} from "./route.js";
 import {hideServices, showServices} from "./services.js";
+import {hideSpace, showSpace} from "./space.js";
 import {hideTree, render, showTree} from "./tree.js";
 
 const asOf = inputById("as-of");
@@ -15,6 +17,8 @@ const asOf = inputById("as-of");
 const views = {
   keys: {show: showKeys, hide: () => [hideTree(), hideDetail()]},
   services: {show: showServices, hide: hideServices},
+  clients: {show: showClients, hide: hideClients},
+  space: {show: showSpace, hide: hideSpace},
   cluster: {show: showCluster, hide: hideCluster},
 };
 

@@ -2,7 +2,7 @@
 
 /**
  * @typedef {object} Route
- * @property {string} view "keys", "services" or "cluster"
+ * @property {string} view "keys", "services", "clients", "space" or "cluster"
  * @property {string} key the selected key or folder; "" is the top folder
  * @property {boolean} folder
  * @property {number} revision 0 for the current revision
@@ -15,7 +15,7 @@ export function route() {
   const fields = new URLSearchParams(query);
   const revision = Number(fields.get("revision"));
   return {
-    view: ["services", "cluster"].includes(view) ? view : "keys",
+    view: ["services", "clients", "space", "cluster"].includes(view) ? view : "keys",
     key: fields.get("key") || (fields.get("folder") ?? ""),
     folder: !fields.get("key"),
     revision: Number.isSafeInteger(revision) && revision > 0 ? revision : 0,

@@ -1,13 +1,15 @@
 // The view of locks, elections, services and leases.
 
 import {call} from "./api.js";
-import {banner, byId, gauge, h, inputById, plural, table, update} from "./dom.js";
+import {banner, byId, count, duration, gauge, h, inputById, plural, update} from "./dom.js";
 import {every, Task} from "./live.js";
-import {foldersOf, link} from "./route.js";
+import {link} from "./route.js";
+import {Table} from "./table.js";
 
 /**
  * @typedef {import("./api.js").Lease} Lease
  * @typedef {import("./api.js").LeasedKey} LeasedKey
+ * @typedef {import("./api.js").Lock} Lock
  */
 
 const list = byId("service-list"), prefix = inputById("service-prefix");
@@ -17,6 +19,43 @@ let loaded = false;
 const held = new Map();
 const rememberFor = 10000; // milliseconds
 
+/** @type {Map<string, Lease>} */
+let leaseById = new Map();
+
+/** @type {Table<Lock>} */
+const lockTable = new Table({
+  id: "locks", title: "Locks and elections", empty: "No lock or election was found.", first: 50, rowId: lock => lock.name, details: lockDetails,
+  columns: [
+    {head: "Name", value: lock => lock.name, cell: lock => [h("code", {}, lock.name.replace(/(.)\/$/, "$1")),
+      lock.kind !== "lock" && h("span", {class: "hint"}, lock.kind === "key" ? "lock, by its name" : "election or service")]},
+    {head: "Holder", value: holderOf, cell: lock => [holderOf(lock) || h("span", {class: "hint"}, lock.count || lock.note ? "unknown" : "none")]},
+    {head: "Age", value: ({queue: [holder]}) => holder?.started ? (Date.now() - Date.parse(holder.started)) / 1000 : 0, bar: duration},
+    {head: "Waiters", value: lock => Math.max(lock.count - 1, 0), bar: count},
+  ],
+});
+
+/** @type {Table<LeasedKey>} */
+const serviceTable = new Table({
+  id: "registrations", title: "Services and other keys with leases", empty: "No other key with a lease was found.", first: 50, rowId: k => k.key,
+  details: k => [keyDetails(k)],
+  columns: [
+    {head: "Name", value: k => k.key, cell: k => [h("code", {}, k.key)]},
+    {head: "Value", value: k => k.value},
+    {head: "Remaining", value: k => leaseById.get(k.lease)?.remaining ?? 0, cell: k => [timeLeft(leaseById.get(k.lease))]},
+  ],
+});
+
+/** @type {Table<Lease>} */
+const leaseTable = new Table({
+  id: "leases", title: "Leases", empty: "No lease was found.", first: 10, rowId: lease => lease.id,
+  columns: [
+    {head: "Keys", value: lease => lease.keys[0]?.key ?? "", cell: lease => [...lease.keys.map(k => keyLink(k.key)),
+      h("span", {class: "hint"}, lease.more ? lease.keys.length ? "and more" : "too many to list" : !lease.keys.length && "none")]},
+    {head: "Remaining", value: lease => lease.remaining, cell: lease => [timeLeft(lease)]},
+    {head: "Lease", value: lease => lease.id},
+  ],
+});
+
 const task = new Task(async signal => {
   held.forEach(({when}, name) => Date.now() - when > rememberFor && held.delete(name));
   const {leases, locks, notes} = await call("services", {key: prefix.value, locks: [...held.keys()]}, signal);
@@ -25,46 +64,21 @@ const task = new Task(async signal => {
     if (lock.count || !earlier) held.set(lock.name, {when: Date.now(), kind: lock.kind});
     else lock.kind = earlier.kind; // only keys reveal the kind
   }
-  const leaseById = new Map(leases.map(lease => [lease.id, lease]));
+  leaseById = new Map(leases.map(lease => [lease.id, lease]));
   const ofLock = (/** @type {LeasedKey} */ k) =>
     k.owner !== "" || locks.some(lock => k.key === (lock.kind === "key" ? lock.name : lock.name + k.lease));
   const registered = leases.flatMap(lease => lease.keys).filter(k => !ofLock(k)).sort((a, b) => a.key < b.key ? -1 : 1);
-  const services = [...Map.groupBy(registered, k => foldersOf(k.key).at(-1) ?? "")];
   loaded = true;
   update(list,
     notes.length > 0 && h("div", {id: "service-notes", class: "stack"}, ...notes.map(note => banner(note.startsWith("Partial") ? "warn" : "note", note))),
-    section("locks", "Locks and elections", "No lock or election was found.",
-      locks.length > 0 && h("div", {class: "cards"}, ...locks.map(lock => lockCard(lock, leaseById)))),
-    section("registrations", "Services and other keys with leases", "No other key with a lease was found.",
-      services.length > 0 && h("div", {class: "cards"}, ...services.map(([folder, keys]) => serviceCard(folder, keys, leaseById)))),
-    section("leases", "Leases", "No lease was found.", leases.length > 0 && leaseTable(leases)));
+    lockTable.view(locks), serviceTable.view(registered), leaseTable.view(leases));
 }, failure => {
   if (!loaded || failure.kind !== "unavailable") update(list, banner("bad", failure.message));
 }, every(1000));
 
-/**
- * @param {string} id
- * @param {string} title
- * @param {string} empty
- * @param {HTMLElement | false} content
- */
-function section(id, title, empty, content) {
-  return h("section", {id, class: "stack"}, h("h2", {}, title), content || h("p", {class: "empty"}, empty));
-}
-
-/**
- * @param {string} key
- * @param {string} text
- * @param {boolean} folder
- */
-function keyLink(key, text = key, folder = false) {
-  return h("a", {class: "key", href: link({key, folder, revision: 0, history: false})}, text);
-}
-
-/** @param {number} seconds */
-function duration(seconds) {
-  if (seconds < 120) return `${seconds} s`;
-  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+/** @param {string} key */
+function keyLink(key) {
+  return h("a", {class: "key", href: link({key, folder: false, revision: 0, history: false})}, key);
 }
 
 /** @param {Lease | undefined} lease */
@@ -74,48 +88,32 @@ function timeLeft(lease) {
 }
 
 /**
- * @param {import("./api.js").Lock} lock
- * @param {Map<string, Lease>} leases
+ * Returns the holder's host, or the oldest candidate's value. Other libraries' locks store nothing, or a random ID.
+ * @param {Lock} lock
  */
-function lockCard(lock, leases) {
-  const single = lock.kind === "key", election = lock.kind === "election";
-  const contender = (/** @type {LeasedKey} */ k, /** @type {number} */ i) => h("li", {"data-id": k.key},
-    election ? h("span", {class: "place hint"}, i ? "" : "oldest") :
-    h("span", {class: i ? "place hint" : "place good"}, i ? `waiter ${i}` : h("b", {}, "holder")),
-    h("span", {class: "who"}, keyLink(k.key, (k.owner ? k.key.slice(lock.name.length) : k.value) || k.lease || k.key), h("span", {class: "hint"}, `since revision ${k.created}`)),
-    timeLeft(leases.get(k.lease)), k.owner !== "" && h("span", {class: "owner"}, k.owner));
-  return h("article", {class: "card stack", "data-id": lock.name},
-    h("div", {class: "bar"}, h("h3", {}, single ? keyLink(lock.name) : keyLink(lock.name, lock.name.slice(0, -1) || "/", true)),
-      h("span", {class: "badge accent push"}, election ? "election or service" : single ? "lock, by its name" : "lock")),
-    h("ol", {}, ...lock.queue.map(contender)),
-    !lock.count && !lock.note && h("p", {class: "empty"}, election ? "No keys." : "No holder."),
+function holderOf({kind, queue: [holder]}) {
+  return holder?.host || kind === "election" && holder?.value || "";
+}
+
+/** @param {LeasedKey} k */
+function keyDetails(k) {
+  return h("div", {}, k.owner || k.value, keyLink(k.key),
+    h("span", {class: "hint"}, `since revision ${k.created}`, k.lease && `, lease ${k.lease}, `, timeLeft(leaseById.get(k.lease))));
+}
+
+/** @param {Lock} lock */
+function lockDetails(lock) {
+  const election = lock.kind === "election";
+  const place = (/** @type {number} */ i) => election ? i ? "" : "oldest" : i ? `waiter ${i}` : "holder";
+  return [
+    ...lock.queue.map((k, i) => h("div", {class: "contender", "data-id": k.key}, h("b", {}, place(i)), keyDetails(k))),
+    !lock.count && !lock.note && h("p", {class: "hint"}, election ? "No keys." : "No holder."),
     lock.count > lock.queue.length && h("p", {class: "hint"}, `and ${plural(lock.count - lock.queue.length, election ? "more key" : "more waiter")}`),
-    single && h("p", {class: "hint"}, "A single key in the folder locks/. Such a lock does not record its waiters."),
+    lock.count > 0 && !holderOf(lock) && h("p", {class: "hint"}, "Only holdfast lock records a host and a start time."),
+    lock.kind === "key" && h("p", {class: "hint"}, "A single key in the folder locks/. Such a lock does not record its waiters."),
     election && h("p", {class: "hint"}, "In an election, the oldest key is the leader. Services that register under their lease IDs have the same keys."),
-    lock.note && banner("note", lock.note));
-}
-
-/**
- * @param {string} folder
- * @param {LeasedKey[]} keys
- * @param {Map<string, Lease>} leases
- */
-function serviceCard(folder, keys, leases) {
-  return h("article", {class: "card stack", "data-id": folder},
-    h("div", {class: "bar"}, h("h3", {}, folder ? keyLink(folder, folder, true) : "Top level"), h("span", {class: "hint push"}, plural(keys.length, "key"))),
-    h("ul", {}, ...keys.map(k => h("li", {class: "service", "data-id": k.key},
-      h("span", {class: "who"}, keyLink(k.key, k.key.slice(folder.length) || k.key), h("span", {class: "hint"}, k.value)),
-      timeLeft(leases.get(k.lease))))));
-}
-
-/** @param {Lease[]} leases */
-function leaseTable(leases) {
-  return table(["Lease", "Remaining", "Keys"], leases.map(lease => ({id: lease.id, cells: [
-    [h("code", {}, lease.id)],
-    [timeLeft(lease)],
-    [...lease.keys.map(k => keyLink(k.key)),
-      h("span", {class: "hint"}, lease.more ? lease.keys.length ? "and more" : "too many to list" : !lease.keys.length && "none")],
-  ]})));
+    lock.note && banner("note", lock.note),
+  ];
 }
 
 export function showServices() {
