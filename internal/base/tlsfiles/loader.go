@@ -109,7 +109,7 @@ func (l *Loader) addPair(certPath, keyPath string, store func(*Set, *tls.Certifi
 	}
 	certFile, keyFile := &file{path: certPath, bytesMax: fileBytesMax}, &file{path: keyPath, bytesMax: fileBytesMax}
 	l.parts = append(l.parts, &part{files: []*file{certFile, keyFile}, load: func(s *Set) (string, error) {
-		chain, loss := parseFile(certFile, "certificate", func(content []byte) ([]*x509.Certificate, error) { return parseCertificates(content, false) })
+		chain, loss := parseFile(certFile, "certificate", parseForEitherSide)
 		if len(chain) == 0 {
 			return certPath, loss
 		}

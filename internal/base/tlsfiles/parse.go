@@ -63,6 +63,17 @@ func outcome(object string, found int, faults []error) error {
 	return nil
 }
 
+// parseForEitherSide reads the chain of a key, which may be a server's or a client's.
+func parseForEitherSide(content []byte) ([]*x509.Certificate, error) {
+	certs, err := parseCertificates(content, false)
+	if err != nil {
+		if forClients, err := parseCertificates(content, true); err == nil {
+			return forClients, nil
+		}
+	}
+	return certs, err
+}
+
 // parseCertificates returns no certificate if strict is set and a standard block is invalid. strict is for a listener's CAs.
 func parseCertificates(content []byte, strict bool) (certs []*x509.Certificate, err error) {
 	var faults []error

@@ -210,3 +210,9 @@ func FuzzRevoked(f *testing.F) {
 		}
 	})
 }
+
+func TestPairThatIsTrustedOnlyForClients(t *testing.T) {
+	if _, err := New(Files{Cert: "testdata/client.crt", Key: "testdata/leaf.key"}, Options{}); err != nil {
+		t.Error(err)
+	}
+}

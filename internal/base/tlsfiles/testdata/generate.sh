@@ -13,6 +13,7 @@ openssl pkcs12 -in "$t/p12" -nodes -passin pass: -out bag.pem
 { echo '-----BEGIN PKCS12-----'; openssl base64 -in "$t/p12"; echo '-----END PKCS12-----'; } >leaf.p12.pem
 openssl x509 -in ca.crt -addtrust serverAuth -setalias ca -out trusted.crt
 openssl x509 -in ca.crt -addreject serverAuth -out rejected.crt
+openssl x509 -in leaf.crt -addtrust clientAuth -out client.crt
 openssl x509 -in ca.crt -addtrust emailProtection -out mail.crt
 openssl ecparam -name prime256v1 -genkey -out sec1.key
 openssl genrsa -traditional -out rsa.key 2048
