@@ -9,6 +9,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
 // firstChunkKeys is the number of keys in a stream's first chunk, when their
@@ -52,6 +54,7 @@ func (s *Service) RangeStream(r *pb.RangeRequest, conn RangeStreamConn) error {
 		if err := reservationOf(conn.Context()).reserveRows(conn.Context(), min(l.Count, chunkKeysMax)); err != nil {
 			return err
 		}
+		c.began = stopwatch.Start()
 		if err := eachKey(conn.Context(), l, c.add); err != nil {
 			return err
 		}
@@ -64,6 +67,7 @@ func (s *Service) RangeStream(r *pb.RangeRequest, conn RangeStreamConn) error {
 	if err != nil {
 		return ToGRPC(err)
 	}
+	c.began = stopwatch.Start()
 	for i := 0; i < len(res.KVs) && c.add(&res.KVs[i]); i++ {
 	}
 	return c.end(&pb.RangeResponse{Header: s.header(res.Revision), More: res.More, Count: res.Count})
@@ -77,6 +81,7 @@ type chunker struct {
 	kvs      []mvcc.KeyValue
 	bytes    int
 	err      error
+	began    stopwatch.Watch // of the work on this chunk
 }
 
 // add appends a key, and first sends the current chunk if it is full. It returns false after a failed send.
@@ -94,7 +99,9 @@ func (c *chunker) add(kv *mvcc.KeyValue) bool {
 func (c *chunker) send(chunk *pb.RangeResponse) {
 	if c.err == nil {
 		chunk.Kvs = kvsPB(c.kvs)
+		activity.TraceOf(c.conn.Context()).Time(activity.Work, c.began)
 		c.err = c.conn.Send(&pb.RangeStreamResponse{RangeResponse: chunk})
+		c.began = stopwatch.Start()
 	}
 }
 

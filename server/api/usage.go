@@ -2,8 +2,10 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
@@ -11,46 +13,63 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// progressEvery is the interval between the reports of a scan's progress.
-const progressEvery = 500 * time.Millisecond
+const (
+	// progressEvery is the interval between the reports of a scan's progress.
+	progressEvery = 500 * time.Millisecond
+	// scanWaitMax limits the wait for other scans and for the apply actor.
+	scanWaitMax = 2 * time.Minute
+)
 
-// usage reports which keys fill the quota. A member runs one scan at a time, so scans use one CPU and retain one view.
+// scanProgress counts the existing keys of a scan.
+type scanProgress struct{ read, all atomic.Int64 }
+
+// usage reports which keys fill the quota. The scan has its own goroutine, so that it never waits for its client.
 func (s *Service) usage(ctx context.Context, q *diagnosis.UsageRequest, send func(any) error) error {
-	for waiting := true; waiting; {
+	var progress scanProgress
+	var usage *diagnosis.Usage
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		usage, err = s.scanUsage(ctx, q, &progress)
+		done <- err
+	}()
+	for {
 		select {
-		case s.scanning <- struct{}{}:
-			waiting = false
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		case err := <-done:
+			if err != nil {
+				return cmp.Or(context.Cause(ctx), err)
+			}
+			return send(usage)
 		case <-time.After(progressEvery):
-			if err := send(&diagnosis.Usage{Partial: true}); err != nil {
+			if err := send(&diagnosis.Usage{Partial: true, Total: diagnosis.Size{Keys: progress.read.Load()}, KeysToRead: progress.all.Load()}); err != nil {
 				return err
 			}
 		}
 	}
-	usage, err := s.scanUsage(ctx, q, send)
-	<-s.scanning
-	if err != nil {
-		return err
-	}
-	return send(usage)
 }
 
-func (s *Service) scanUsage(ctx context.Context, q *diagnosis.UsageRequest, send func(any) error) (*diagnosis.Usage, error) {
-	view, err := s.backend.View(ctx, false)
+// scanUsage runs one scan at a time, so that scans use one CPU and retain one view.
+func (s *Service) scanUsage(ctx context.Context, q *diagnosis.UsageRequest, progress *scanProgress) (*diagnosis.Usage, error) {
+	waiting, cancel := context.WithTimeout(ctx, scanWaitMax)
+	defer cancel()
+	select {
+	case s.scanning <- struct{}{}:
+		defer func() { <-s.scanning }()
+	case <-waiting.Done():
+		return nil, waiting.Err()
+	}
+	view, err := s.backend.View(waiting, false)
 	if err != nil {
 		return nil, err
 	}
-	scan, visited, reported := newUsageScan(q), 0, time.Now()
-	end := prefixEnd(q.Prefix)
+	scan, visited, end := newUsageScan(q), int64(0), prefixEnd(q.Prefix)
+	progress.all.Store(view.KV.Count(q.Prefix, end))
 	view.KV.Sizes(q.Prefix, end, func(k mvcc.KeySize) bool {
 		scan.add(k)
-		if visited += 1 + int(k.Versions); visited < yieldKeys {
-			return true
-		}
-		runtime.Gosched()
-		if visited, err = 0, context.Cause(ctx); err == nil && time.Since(reported) >= progressEvery {
-			reported, err = time.Now(), send(&diagnosis.Usage{Partial: true, Total: scan.total, KeysToRead: view.KV.Count(q.Prefix, end)})
+		if visited += 1 + k.Versions; visited >= yieldKeys {
+			progress.read.Store(scan.total.Keys)
+			runtime.Gosched()
+			visited, err = 0, ctx.Err()
 		}
 		return err == nil
 	})

@@ -18,7 +18,7 @@ func (t *tester) usageOf(ctx context.Context, q diagnosis.UsageRequest, keys ...
 			t.Fatal(err)
 		}
 	}
-	return t.svc.scanUsage(ctx, &q, func(any) error { return nil })
+	return t.svc.scanUsage(ctx, &q, new(scanProgress))
 }
 
 func TestUsageGroupsChildren(t *testing.T) {
@@ -71,14 +71,17 @@ func FuzzUsage(f *testing.F) {
 	})
 }
 
+// leftDuringScan never closes Done, so it ends no wait before the scan.
+type leftDuringScan struct{ context.Context }
+
+func (leftDuringScan) Err() error { return context.Canceled }
+
 func TestUsageStopsWhenItsCallerLeaves(t *testing.T) {
 	var keys []string
 	for i := range 4 * yieldKeys {
 		keys = append(keys, fmt.Sprint(i))
 	}
-	ctx, cancel := context.WithCancel(bg)
-	cancel()
-	u, err := newTester(t).usageOf(ctx, diagnosis.UsageRequest{Separator: []byte("/"), Depth: 1, Limit: 1}, keys...)
+	u, err := newTester(t).usageOf(leftDuringScan{bg}, diagnosis.UsageRequest{Separator: []byte("/"), Depth: 1, Limit: 1}, keys...)
 	if !errors.Is(err, context.Canceled) || u.Total.Keys > yieldKeys {
 		t.Errorf("%v after %d keys", err, u.Total.Keys)
 	}

@@ -60,7 +60,7 @@ func newCluster(ctx context.Context, f *conn.Flags, log io.Writer) (*cluster, er
 	}
 	c := &cluster{flags: f, config: config, outages: conn.NewOutageLog(log)}
 	config.Context, c.close = context.WithCancel(ctx)
-	config.DialOptions = []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{ // gRPC's own pauses outlast a lease
+	config.DialOptions = []grpc.DialOption{conn.UserAgent, grpc.WithConnectParams(grpc.ConnectParams{ // gRPC's own pauses outlast a lease
 		Backoff:           backoff.Config{BaseDelay: retryAfter, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 		MinConnectTimeout: config.DialTimeout,
 	}), grpc.WithChainUnaryInterceptor(c.noteRejection)}

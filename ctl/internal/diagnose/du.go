@@ -43,8 +43,8 @@ func newDu() *cobra.Command {
 		}
 		progress := cli.NewStatusLine(cmd.ErrOrStderr())
 		usage, err := cluster.Usage(cli.CommandContext(cmd), &q, func(u *diagnosis.Usage) {
-			if u.Total.Versions == 0 {
-				progress.Show("waiting for another scan", false)
+			if u.KeysToRead == 0 {
+				progress.Show("waiting for the member to finish another scan or a long command", false)
 			} else {
 				progress.Show(fmt.Sprintf("read %d of %d keys", u.Total.Keys, u.KeysToRead), false)
 			}

@@ -145,10 +145,13 @@ func (f *Flags) Config(ctx context.Context) (clientv3.Config, error) {
 		TLS: secure, Endpoints: f.Members(), DialTimeout: cmp.Or(f.dialTimeout, f.Timeout),
 		Username: user, Password: password, Token: f.login.token,
 		DialKeepAliveTime: f.keepAlive.every, DialKeepAliveTimeout: f.keepAlive.within,
-		DialOptions: []grpc.DialOption{tryOtherMembers(len(f.Members()))},
+		DialOptions: []grpc.DialOption{tryOtherMembers(len(f.Members())), UserAgent},
 		Logger:      zap.NewNop(), // the returned error says what went wrong
 	}, err
 }
+
+// UserAgent tells the commands from other Go clients in "holdfast top".
+var UserAgent = grpc.WithUserAgent("holdfast")
 
 // A watch ends up at another member if its own is silent for so long, unless variables say otherwise.
 const (

@@ -58,7 +58,7 @@ type UsageRow struct {
 //	Children + Others = Total
 //	Total + OutsideBytes + LeaseBytes = UsedBytes
 type Usage struct {
-	// Partial marks a report of progress. Total then covers the keys that have been read, of KeysToRead.
+	// Partial marks a report of progress. Total.Keys then counts the keys that have been read, of KeysToRead.
 	Partial    bool  `json:"partial,omitempty"`
 	KeysToRead int64 `json:"keys_to_read,omitempty"`
 

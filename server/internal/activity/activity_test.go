@@ -100,9 +100,10 @@ func TestFloodHidesNoOtherRequest(t *testing.T) {
 	var r Recent
 	r.Add(diagnosis.Request{Client: diagnosis.Identity{User: "modest"}})
 	for port := range 1000 {
+		r.Add(diagnosis.Request{Client: diagnosis.Identity{User: "busy"}, Error: fmt.Sprint(port, " bytes")})
 		r.Add(diagnosis.Request{Client: diagnosis.Identity{User: "busy", Port: fmt.Sprint(port)}})
 	}
-	if got := r.list(10); len(got) != 2 || got[0].Count != 1000 {
+	if got := r.list(10); got[len(got)-1].Client.User != "modest" || got[0].Count != 1000 {
 		t.Errorf("%+v", got)
 	}
 }

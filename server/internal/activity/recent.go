@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
-const recentMax = 32
+// recentMax limits the requests of a Recent, and recentOfClientMax those of one client.
+const recentMax, recentOfClientMax = 32, 8
 
 // Recent keeps the latest request of each client, method and error, so that one client's flood hides no other client's
 // request. The zero value is ready for use.
@@ -27,16 +28,33 @@ func (r *Recent) Add(request diagnosis.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	request.Count = 1
-	same := slices.IndexFunc(r.requests, func(e *ended) bool {
-		return e.Method == request.Method && e.Error == request.Error && e.Client.Group("client") == request.Client.Group("client")
-	})
-	if same >= 0 {
-		request.Count += r.requests[same].Count
-		r.requests = slices.Delete(r.requests, same, same+1)
-	} else if len(r.requests) == recentMax {
-		r.requests = slices.Delete(r.requests, 0, 1)
+	replaced := r.replacedBy(&request)
+	if replaced >= 0 {
+		r.requests = slices.Delete(r.requests, replaced, replaced+1)
 	}
 	r.requests = append(r.requests, &ended{request, stopwatch.Start()})
+}
+
+// replacedBy returns the position of the entry that must make room for a request, or -1. It adds a repetition's count to the request.
+func (r *Recent) replacedBy(request *diagnosis.Request) int {
+	client, own, oldest := request.Client.Group("client"), 0, 0
+	for i, e := range slices.Backward(r.requests) {
+		if e.Client.Group("client") != client {
+			continue
+		}
+		if e.Method == request.Method && e.Error == request.Error {
+			request.Count += e.Count
+			return i
+		}
+		own, oldest = own+1, i
+	}
+	switch {
+	case own == recentOfClientMax:
+		return oldest
+	case len(r.requests) == recentMax:
+		return 0
+	}
+	return -1
 }
 
 func (r *Recent) list(limit int) (newest []diagnosis.Request) {

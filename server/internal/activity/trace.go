@@ -59,6 +59,14 @@ func (t *Trace) Add(part Part, d time.Duration) {
 // Time adds the time since began to a part. It is meant to be deferred.
 func (t *Trace) Time(part Part, began stopwatch.Watch) { t.Add(part, began.Elapsed()) }
 
+// Continue takes over the start and the times of an earlier attempt.
+func (t *Trace) Continue(earlier *Trace) {
+	t.Began = earlier.Began
+	for part := range parts {
+		t.Add(part, earlier.Get(part))
+	}
+}
+
 // Get returns a part.
 func (t *Trace) Get(part Part) time.Duration { return time.Duration(t.times[part].Load()) }
 

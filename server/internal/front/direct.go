@@ -82,12 +82,14 @@ func (m *directMethod) begin(call rpc.DirectCall) bool {
 type directClient struct {
 	version metrics.Client
 	account *activity.Account
+	// looked is true once account has been looked up, and authOn is the state of authentication at that time.
+	looked, authOn bool
 }
 
-// accountAt returns the client's account, or nil if the member doesn't know the user yet.
+// accountAt returns the client's account, or nil if the member didn't know the user at the first request.
 func (c *directClient) accountAt(ctx context.Context, f *Front) *activity.Account {
-	if authOn := f.member.Auth().Enabled(); c.account == nil || authOn != (c.account.User != "") {
-		c.account = nil
+	if authOn := f.member.Auth().Enabled(); !c.looked || authOn != c.authOn {
+		c.account, c.looked, c.authOn = nil, true, authOn
 		if user := f.guard.UserOf(ctx); authOn == (user != "") {
 			c.account = f.accountOf(ctx, user)
 		}
@@ -130,7 +132,9 @@ func (r *directRequest) Finish() {
 	response, decided, err := r.outcome.Response()
 	switch {
 	case !decided:
-		r.call.Handle(&activity.Trace{Context: r.call.Context(), Began: r.observed.trace.Began})
+		trace := &activity.Trace{Context: r.call.Context()} // r's own trace is recycled
+		trace.Continue(&r.observed.trace)
+		r.call.Handle(trace)
 		r.recycle()
 	case err != nil:
 		r.answer(nil, err)

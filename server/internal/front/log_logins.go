@@ -2,37 +2,28 @@ package front
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"strings"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// logFailedLogin logs an Authenticate request that failed because of wrong credentials. Clients retry such requests, so
-// the log is rate-limited per host and user. The user name is logged only if the user exists, because an unknown name
-// may be a password typed into the wrong field. The result reports whether the request was such a login.
-func (f *Front) logFailedLogin(ctx context.Context, request any, err error) bool {
-	login, ok := request.(*pb.AuthenticateRequest)
-	if !ok || !errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
-		return false
-	}
-	user, reason := "", "unknown user"
-	if u := f.member.Auth().User(login.Name); u != nil {
-		user, reason = logging.Text(u.Name), "wrong password"
+// logFailedLogin logs a request that failed because of wrong credentials. Clients retry such requests, so
+// the log is rate-limited per host and user. user is "" unless the user exists (see observed.user).
+func (f *Front) logFailedLogin(ctx context.Context, user string) {
+	reason := "unknown user"
+	if user != "" {
+		user, reason = logging.Text(user), "wrong password"
 	}
 	host := clientHost(ctx)
 	if times, due := f.failedLogins.Due(host+" "+user, time.Now()); due {
 		f.log.Warn("invalid authentication was requested", "user", user, "remote-host", host, "reason", reason, "times", times)
 	}
-	return true
 }
 
 // clientHost returns the IP address that a request came from, or "" for a Unix socket.

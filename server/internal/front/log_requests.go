@@ -1,11 +1,13 @@
 package front
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -16,10 +18,9 @@ import (
 )
 
 // requestStats holds the fields of a request's log line. A count or size is -1 if it does not apply to the request
-// type. content never includes stored values.
+// type.
 type requestStats struct {
 	requests, requestBytes, responses, responseBytes int64
-	content                                          string
 }
 
 // outcome is the end of an observed request.
@@ -43,14 +44,16 @@ func (o *observed) report(end *outcome) {
 	}
 	if end.failed {
 		f.activity.Failed.Add(o.describe(end))
-		if !f.logFailedLogin(&o.trace, o.request, end.err) {
+		if errors.Is(end.err, rpctypes.ErrGRPCAuthFailed) {
+			f.logFailedLogin(&o.trace, o.user())
+		} else {
 			o.logFailure(end)
 		}
 	}
 	if f.log.Enabled(&o.trace, slog.LevelDebug) {
 		f.log.Debug("request stats", o.fields(end)...)
-	} else if end.slow {
-		o.logSlow(end)
+	} else if end.slow && f.admits(&f.slow) {
+		f.log.Warn("request stats", o.fields(end)...)
 	}
 }
 
@@ -67,15 +70,15 @@ func errorText(err error) string {
 	return logging.Text(status.Convert(err).Message())
 }
 
-func (o *observed) logSlow(end *outcome) {
-	ok, leftOut, first := o.front.slow.Take(time.Now(), linesMax)
-	if !ok {
-		return
+// admits reports whether a rate allows another line, and then logs how many lines the rate has left out.
+func (f *Front) admits(rate *logging.Rate) bool {
+	ok, leftOut, first := rate.Take(time.Now(), linesMax)
+	if leftOut > 0 && rate == &f.slow {
+		f.log.Warn("some slow requests were not logged because of rate limiting", "left out", leftOut, "since", first)
+	} else if leftOut > 0 {
+		f.log.Warn("some failed requests were not logged because of rate limiting", "left out", leftOut, "since", first)
 	}
-	if leftOut > 0 {
-		o.front.log.Warn("some slow requests were not logged because of rate limiting", "left out", leftOut, "since", first)
-	}
-	o.front.log.Warn("request stats", o.fields(end)...)
+	return ok
 }
 
 // logFailure logs the first failure of its kind at once, and repetitions ever more rarely. An error that applications
@@ -83,20 +86,17 @@ func (o *observed) logSlow(end *outcome) {
 func (o *observed) logFailure(end *outcome) {
 	code, level := status.Code(end.err), slog.LevelWarn
 	times, due := o.front.failures.Due(o.account.Host+" "+o.account.User+o.path+code.String(), time.Now())
-	if !due {
+	if !due && times > 0 { // 0 means that there are too many kinds to remember
 		return
 	}
 	switch code {
 	case codes.NotFound, codes.OutOfRange, codes.FailedPrecondition, codes.Unauthenticated:
 		level = slog.LevelInfo
 	}
-	if ok, _, _ := o.front.failed.Take(time.Now(), linesMax); ok {
-		o.front.log.Log(o.trace.Context, level, "request failed", o.fields(end, "times", times)...)
+	if o.front.admits(&o.front.failed) {
+		o.front.log.Log(o.trace.Context, level, "request failed", o.fields(end, "times", max(times, 1))...)
 	}
 }
-
-// contentBytesMax limits the content of a request in a line. A transaction's keys can fill a whole request.
-const contentBytesMax = 4 << 10
 
 // fields returns etcd's fields of a line, and the member's own. The content is the last field, because the support command of
 // earlier releases cuts a line there.
@@ -106,9 +106,6 @@ func (o *observed) fields(end *outcome, more ...any) []any {
 	if conn := budget.ConnOf(&o.trace); conn != nil && conn.Remote != nil {
 		remote = conn.Remote.String()
 	}
-	if len(s.content) > contentBytesMax {
-		s.content = s.content[:contentBytesMax] + "…"
-	}
 	fields := append([]any{"start time", time.Now().Add(-o.trace.Began.Elapsed()), "time spent", t.Spent(), "remote", remote, "response type", o.path,
 		"request count", s.requests, "request size", s.requestBytes, "response count", s.responses, "response size", s.responseBytes,
 		"user", logging.Text(client.User), "library", client.Library,
@@ -116,7 +113,7 @@ func (o *observed) fields(end *outcome, more ...any) []any {
 	if end.err != nil {
 		fields = append(fields, "error", errorText(end.err))
 	}
-	return append(fields, "request content", s.content)
+	return append(fields, "request content", contentOf(o.request))
 }
 
 func statsOf(request, response any) requestStats {
@@ -127,21 +124,44 @@ func statsOf(request, response any) requestStats {
 	switch r := request.(type) {
 	case *pb.RangeRequest:
 		answer, _ := response.(*pb.RangeResponse)
-		return requestStats{0, bytesOf(r), answer.GetCount(), bytes, r.String()}
+		return requestStats{0, bytesOf(r), answer.GetCount(), bytes}
 	case *pb.PutRequest:
-		return requestStats{1, bytesOf(r), 0, bytes, pb.NewLoggablePutRequest(r).String()}
+		return requestStats{1, bytesOf(r), 0, bytes}
 	case *pb.DeleteRangeRequest:
 		answer, _ := response.(*pb.DeleteRangeResponse)
-		return requestStats{0, bytesOf(r), answer.GetDeleted(), bytes, r.String()}
+		return requestStats{0, bytesOf(r), answer.GetDeleted(), bytes}
 	case *pb.TxnRequest:
 		answer, _ := response.(*pb.TxnResponse)
 		return txnStats(r, answer.GetSucceeded(), bytes)
 	}
-	s := requestStats{-1, -1, -1, -1, ""}
-	if key, _ := keyOf(request); key != nil {
-		s.content = fmt.Sprintf("key:%q", key[:min(len(key), contentBytesMax)])
+	return requestStats{-1, -1, -1, -1}
+}
+
+// contentBytesMax is the size of the largest request that is logged in full. The cost of formatting a transaction is its size
+// times its depth, and a refused transaction may have any depth.
+const contentBytesMax = 2 << 10
+
+// contentOf describes a request as etcd does, or only by its key. The result never includes a value.
+func contentOf(request any) string {
+	small := bytesOf(request) <= contentBytesMax
+	switch r := request.(type) {
+	case *pb.RangeRequest, *pb.DeleteRangeRequest:
+		if small {
+			return fmt.Sprint(r)
+		}
+	case *pb.PutRequest:
+		if len(r.Key) <= contentBytesMax {
+			return pb.NewLoggablePutRequest(r).String()
+		}
+	case *pb.TxnRequest:
+		if small {
+			return pb.NewLoggableTxnRequest(r).String()
+		}
 	}
-	return s
+	if key, _ := keyOf(request); key != nil {
+		return fmt.Sprintf("key:%q", key[:min(len(key), contentBytesMax)])
+	}
+	return ""
 }
 
 // txnStats counts the operations of the branch that ran.
@@ -150,7 +170,7 @@ func txnStats(r *pb.TxnRequest, succeeded bool, responseBytes int64) requestStat
 	if succeeded {
 		ops = r.GetSuccess()
 	}
-	s := requestStats{requests: int64(len(ops)), responseBytes: responseBytes, content: pb.NewLoggableTxnRequest(r).String()}
+	s := requestStats{requests: int64(len(ops)), responseBytes: responseBytes}
 	for _, op := range ops {
 		s.requestBytes += bytesOf(op)
 	}

@@ -38,8 +38,7 @@ func (f *Front) observeUnary(next grpc.UnaryServerInterceptor) grpc.UnaryServerI
 		o := &observed{front: f, path: info.FullMethod, counts: f.metrics.Method(info.FullMethod), request: request, requestBytes: bytesOf(request)}
 		o.trace.Context, o.trace.Began = ctx, stopwatch.Start()
 		if direct := activity.TraceOf(ctx); direct != nil { // the fast path has given up after asking the cluster
-			o.trace.Began = direct.Began
-			o.trace.Time(activity.Quorum, direct.Began)
+			o.trace.Continue(direct)
 		} else {
 			o.counts.Began(f.metrics.Client(ctx))
 		}

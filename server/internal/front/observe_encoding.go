@@ -4,7 +4,9 @@ import (
 	"context"
 	"net/http"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
@@ -23,11 +25,17 @@ type observedPieces struct {
 func (p observedPieces) Pieces() (int, func(send func(mem.Buffer) error) error) {
 	size, encode := p.response.Pieces()
 	return size, func(send func(mem.Buffer) error) error {
-		err := encode(send)
-		p.request.end(p.response, err)
-		return err
+		if err := encode(send); err != nil {
+			p.request.end(p.response, errUnread)
+			return err
+		}
+		p.request.end(p.response, nil)
+		return nil
 	}
 }
+
+// errUnread is recorded for a list that wasn't sent to its end. Alerts would blame the member for the transport's own code.
+var errUnread = status.Error(codes.Canceled, "the client left, or didn't read the response in time")
 
 // jsonWriter ends a request with a large response after the gateway has encoded and written that response.
 type jsonWriter struct {

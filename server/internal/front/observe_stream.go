@@ -96,6 +96,8 @@ func (s *observedStream) flush(counts diagnosis.Counts) {
 	})
 	if s.requests.Load() > 0 {
 		counts.Requests, counts.BytesIn = float64(s.requests.Swap(0)), float64(s.bytesIn.Swap(0))
+	}
+	if s.trace.Get(activity.Work) > 0 {
 		counts.Work = s.trace.Take(activity.Work).Seconds()
 	}
 	s.count(&counts)
