@@ -58,7 +58,7 @@ func newDu() *cobra.Command {
 }
 
 func usageText(u *diagnosis.Usage) string {
-	var page strings.Builder
+	var page report
 	fmt.Fprintf(&page, "%s at revision %d uses %s", visible(u.Member), u.Revision, cli.BytesText(u.UsedBytes))
 	if u.QuotaBytes > 0 {
 		fmt.Fprintf(&page, " of its quota of %s (%d%%)", cli.BytesText(u.QuotaBytes), 100*u.UsedBytes/u.QuotaBytes)

@@ -53,7 +53,7 @@ func (c Cluster) open(ctx context.Context, endpoint string) (_ *member, err erro
 func call[Response any](m *member, method string, request any, extra time.Duration, receive func(*Response)) error {
 	ctx, cancel := context.WithCancelCause(metadata.AppendToOutgoingContext(m.Context, m.credentials...))
 	defer cancel(nil)
-	silent := cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("no response within %v", m.timeout))
+	silent := cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("no response within %v: run holdfast status for the cause", m.timeout))
 	timer := time.AfterFunc(m.timeout+extra, func() { cancel(silent) })
 	defer timer.Stop()
 	stream, err := m.send(ctx, method, request)

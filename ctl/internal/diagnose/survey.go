@@ -138,7 +138,7 @@ func (s *survey) listMissing() error {
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.listed)) {
 		if !explained[id] {
-			add(s.listed[id], errors.New("the member advertises no usable client URL: add its address to --endpoints"))
+			add(s.listed[id], errors.New("the member advertises no usable client URL: start it, or add its address to --endpoints"))
 		}
 	}
 	return cmp.Or(refusal, errors.Join(failures...), errors.New("no endpoint belongs to a listed member: run holdfast status"))

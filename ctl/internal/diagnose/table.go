@@ -6,30 +6,81 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"unicode/utf8"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
 )
 
+// report is the text of a command.
+type report struct {
+	strings.Builder
+	width int // of the screen; 0 means no limit
+}
+
+// column is a heading, followed by its cells.
+type column []string
+
+func (c column) width() (runes int) {
+	for _, cell := range c {
+		runes = max(runes, utf8.RuneCountInString(cell))
+	}
+	return runes
+}
+
+const columnGap = 2
+
 // writeTable writes rows below a heading, whose columns are separated by "|". It omits empty columns, and an empty table.
-func writeTable(page *strings.Builder, heading string, rows [][]string) {
+func writeTable(page *report, heading string, rows [][]string) {
 	if len(rows) == 0 {
 		return
 	}
+	var columns []column
+	for i, name := range strings.Split(heading, "|") {
+		c, empty := column{name}, true
+		for _, row := range rows {
+			c, empty = append(c, cmp.Or(visible(row[i]), "-")), empty && row[i] == ""
+		}
+		if !empty {
+			columns = append(columns, c)
+		}
+	}
+	lines := make([]string, 1+len(rows))
+	for _, c := range narrowed(columns, page.width) {
+		width := c.width() + columnGap
+		for i, cell := range c {
+			lines[i] += fmt.Sprintf("%-*s", width, cell)
+		}
+	}
 	page.WriteByte('\n')
-	table := tabwriter.NewWriter(page, 0, 4, 2, ' ', 0)
-	for _, row := range append([][]string{strings.Split(heading, "|")}, rows...) {
-		var cells []string
-		for i, cell := range row {
-			if slices.ContainsFunc(rows, func(row []string) bool { return row[i] != "" }) {
-				cells = append(cells, cmp.Or(visible(cell), "-"))
+	for _, line := range lines {
+		fmt.Fprintln(page, strings.TrimRight(line, " "))
+	}
+}
+
+// narrowed fits columns into a width: it drops minor columns, and then shortens the widest columns.
+func narrowed(columns []column, width int) []column {
+	tooWide := func() bool {
+		sum := -columnGap
+		for _, c := range columns {
+			sum += c.width() + columnGap
+		}
+		return width > 0 && sum > width
+	}
+	for _, minor := range []string{"LIBRARY", "RECENT", "COUNT", "GRANTS/s"} {
+		if tooWide() {
+			columns = slices.DeleteFunc(columns, func(c column) bool { return c[0] == minor })
+		}
+	}
+	const narrowest = 10 // enough for a size
+	for runes := width; runes >= narrowest && tooWide(); runes-- {
+		for _, c := range columns {
+			for i := range c {
+				c[i] = shortened(c[i], runes)
 			}
 		}
-		fmt.Fprintln(table, strings.Join(cells, "\t"))
 	}
-	_ = table.Flush() // into memory
+	return columns
 }
 
 // visible is cli.Visible for text that may not be UTF-8.

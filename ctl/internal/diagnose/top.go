@@ -62,7 +62,7 @@ func newTop() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return out.Print(activity, "%s", topText(activity, &q))
+		return out.Print(activity, "%s", topText(activity, &q, 0))
 	})
 	return cmd
 }
@@ -109,7 +109,7 @@ func refresh(ctx context.Context, screen *os.File, cluster Cluster, q *diagnosis
 // fitted shortens the tables until the view fits a screen, on which long lines wrap.
 func fitted(a *Activity, q diagnosis.TopRequest, width, height int) string {
 	for q.Limit = min(q.Limit, cmp.Or(height, q.Limit)); ; q.Limit-- {
-		page, rows := topText(a, &q), 0
+		page, rows := topText(a, &q, width), 0
 		for line := range strings.Lines(page) {
 			rows += 1 + max(utf8.RuneCountInString(line)-2, 0)/max(width, 1)
 		}

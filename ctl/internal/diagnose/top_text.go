@@ -15,10 +15,14 @@ import (
 // nameRunesMax limits users and libraries, which share their line with many columns.
 const nameRunesMax = 32
 
-// topText formats at most q.Limit rows of each table.
-func topText(a *Activity, q *diagnosis.TopRequest) string {
-	var page strings.Builder
+// topText formats at most q.Limit rows of each table. On a screen of a known width, clients get twice the rows of
+// the other tables.
+func topText(a *Activity, q *diagnosis.TopRequest, width int) string {
+	page := report{width: width}
 	fmt.Fprintf(&page, "%s over %v; ~ marks estimates\n", visible(strings.Join(a.Members, ", ")), q.Interval)
+	if q.Totals {
+		page.WriteString("the figures of clients are sums since the members started\n")
+	}
 	for _, m := range a.Missing {
 		fmt.Fprintf(&page, "the clients of %s are missing: %s\n", visible(m.Member), visible(m.Error))
 	}
@@ -30,8 +34,12 @@ func topText(a *Activity, q *diagnosis.TopRequest) string {
 		page.WriteString("no client has sent a request\n")
 	}
 	writeHoldings(&page, clients, q.Totals)
+	limit := q.Limit
+	if width > 0 {
+		limit = max(limit/2, 1)
+	}
 	var rows [][]string
-	for _, k := range a.Keys[:min(len(a.Keys), q.Limit)] {
+	for _, k := range a.Keys[:min(len(a.Keys), limit)] {
 		key := keyText(k.Key)
 		if k.IsPrefix {
 			key += "*"
@@ -39,8 +47,8 @@ func topText(a *Activity, q *diagnosis.TopRequest) string {
 		rows = append(rows, []string{key, k.Method, number(k.Requests), size(k.Bytes), seconds(k.Work), clientText(k.Client)})
 	}
 	writeTable(&page, "BUSIEST KEYS|METHOD|~REQ/s|~BYTES/s|~WORK/s|RECENT CLIENT", rows)
-	writeRequests(&page, "SLOW", a.Slow[:min(len(a.Slow), q.Limit)], timesText)
-	writeRequests(&page, "FAILED", a.Failed[:min(len(a.Failed), q.Limit)], func(diagnosis.Times) string { return "" })
+	writeRequests(&page, "SLOW", a.Slow[:min(len(a.Slow), limit)], timesText)
+	writeRequests(&page, "FAILED", a.Failed[:min(len(a.Failed), limit)], func(diagnosis.Times) string { return "" })
 	return page.String()
 }
 
@@ -59,7 +67,7 @@ func perSecond(heading string, totals bool) string {
 	return heading
 }
 
-func writeClients(page *strings.Builder, clients []diagnosis.Client, totals bool) {
+func writeClients(page *report, clients []diagnosis.Client, totals bool) {
 	var rows [][]string
 	for _, c := range clients {
 		n := countsOf(&c, totals)
@@ -70,7 +78,7 @@ func writeClients(page *strings.Builder, clients []diagnosis.Client, totals bool
 }
 
 // writeHoldings lists the clients that have watchers or use leases.
-func writeHoldings(page *strings.Builder, clients []diagnosis.Client, totals bool) {
+func writeHoldings(page *report, clients []diagnosis.Client, totals bool) {
 	var rows [][]string
 	for _, c := range clients {
 		watched, renewed := "", countsOf(&c, totals).Renewed
@@ -85,11 +93,11 @@ func writeHoldings(page *strings.Builder, clients []diagnosis.Client, totals boo
 	writeTable(page, "CLIENT|LIBRARY|WATCHERS|LAG|LATEST WATCH|LEASES GRANTED|GRANTS/s|"+perSecond("RENEWALS/s", totals), rows)
 }
 
-func writeRequests(page *strings.Builder, title string, requests []diagnosis.Request, times func(diagnosis.Times) string) {
+func writeRequests(page *report, title string, requests []diagnosis.Request, times func(diagnosis.Times) string) {
 	var rows [][]string
 	for _, r := range requests {
 		rows = append(rows, []string{r.Age.Round(time.Second).String() + " ago", fmt.Sprint(r.Count), r.Member, clientText(r.Client), r.Method,
-			keyText(r.Key), times(r.Times), r.Error})
+			keyText(r.Key), times(r.Times), strings.TrimPrefix(r.Error, "etcdserver: ")})
 	}
 	writeTable(page, title+"|COUNT|MEMBER|CLIENT|METHOD|KEY|TIME|ERROR", rows)
 }

@@ -71,7 +71,7 @@ func TestTopAndDuNameTheCulprit(t *testing.T) {
 	leakAndFill(t, c.Endpoints())
 	at := " --endpoints=" + c.Members[0].ClientURL
 	top, du := "top --interval=100ms --user=root:secret"+at, "du --user=root:secret"+at
-	wantReport(t, top, 0, `alice@\S+ +grpc-go/\S+ +30 +app/leak/29 +20\n`, `alice@\S+ +Put +\\x1bdenied +etcdserver: permission denied`, `app/churn .*space exceeded`)
+	wantReport(t, top, 0, `alice@\S+ +grpc-go/\S+ +30 +app/leak/29 +20\n`, `alice@\S+ +Put +\\x1bdenied +permission denied`, `app/churn .*space exceeded`)
 	wantReport(t, top+" --by=user --sort=watchers --limit=1", 0, `CLIENT.*\nalice .*\nand \d more row`)
 	wantReport(t, "status --user=root:secret"+at, 69, "holdfast du")
 	wantReport(t, du, 0, `SHARE\napp/ `, `\\x1b\[2J\\xff/ `, `MOST VERSIONS.*\napp/churn +19 `, `\(20 leases\)`)

@@ -26,6 +26,7 @@ func (f *Front) observeStream(next grpc.StreamServerInterceptor) grpc.StreamServ
 		}
 		err := next(srv, s, info, handler)
 		if err != nil && ss.Context().Err() == nil && status.Code(err) != codes.Canceled && !f.draining() {
+			s.requests.CompareAndSwap(0, 1) // a stream may be refused before its first request
 			s.fail(s.request, err)
 		} else if s.requests.Load() > 0 && !diagnoses(s.path) {
 			s.flush(diagnosis.Counts{})
