@@ -31,6 +31,14 @@ func (d *driver) notifyResponses() {
 // it has submitted such a batch.
 func (m *Member) Begun() { m.driver.runOrWake(actorSet(m.driver.pendingActors.Swap(0))) }
 
+// startOf returns the start of a request that has just arrived. A trace saves a reading of the clock.
+func startOf(trace *activity.Trace) stopwatch.Watch {
+	if trace == nil {
+		return stopwatch.Start()
+	}
+	return trace.Began
+}
+
 // directWrite is a write request from Submit. It completes through a callback, so that no goroutine has to wait
 // for it.
 type directWrite struct {
@@ -56,7 +64,8 @@ func (m *Member) SubmitFrom(ctx context.Context, caller auth.Caller, body state.
 	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.unavailable() {
 		return false
 	}
-	w := &directWrite{member: m, trace: activity.TraceOf(ctx), body: body, began: stopwatch.Start(), ready: ready}
+	w := &directWrite{member: m, trace: activity.TraceOf(ctx), body: body, ready: ready}
+	w.began = startOf(w.trace)
 	w.request = replica.Request{Kind: replica.Write, Body: encoded, Caller: caller, Flow: budget.FlowOf(ctx), Timing: &w.timing, Done: w.done}
 	m.metrics.Pending.Add(1)
 	m.driver.enqueue(&w.request)
@@ -110,7 +119,7 @@ func (m *Member) LookFrom(ctx context.Context, linearizable bool, ready func(*st
 		r.request.Done = r.done
 	}
 	r.request.Kind, r.request.Timing, r.trace = replica.Read, &r.timing, activity.TraceOf(ctx)
-	r.member, r.began, r.ready, r.linearizable = m, stopwatch.Start(), ready, linearizable
+	r.member, r.began, r.ready, r.linearizable = m, startOf(r.trace), ready, linearizable
 	if linearizable {
 		m.driver.enqueue(&r.request)
 	} else if m.driver.mailboxes[replica.ToApply].add(replica.ReadLocalEvent{Request: &r.request}) {
