@@ -35,13 +35,13 @@ var shortcutMutants = []mutant{
 // The simulator doesn't run that code.
 var requestMutants = []mutant{
 	{id: "102a", name: "a direct read-only Txn is served without a quorum", tests: "./server/api", run: "TestReadsNeedQuorum", edits: []edit{
-		{"server/api/direct.go", "Look(!reads.serializable,", "Look(false,"},
+		{"server/api/direct.go", "look(!reads.serializable)", "look(false)"},
 	}},
 	{id: "102b", name: "a read-only Txn is served without a quorum", tests: "./server/api", run: "TestReadsNeedQuorum", edits: []edit{
 		{"server/api/kv.go", "s.viewAt(ctx, reads.serializable,", "s.viewAt(ctx, true,"},
 	}},
 	{id: "102c", name: "a direct Range is served without a quorum", tests: "./server/api", run: "TestReadsNeedQuorum", edits: []edit{
-		{"server/api/direct.go", "Look(!r.Serializable,", "Look(false,"},
+		{"server/api/direct.go", "look(!r.Serializable)", "look(false)"},
 	}},
 	{id: "102d", name: "the last read of a Txn decides whether all are serializable", tests: "./server/api", run: "TestReadsNeedQuorum", edits: []edit{
 		{"server/api/kv.go", "reads.serializable && read.Serializable", "read.Serializable"},
