@@ -43,6 +43,7 @@ func TestLogLinesLoseTheirKeys(t *testing.T) {
 // No key survives, whatever it contains, and wherever a long line is split in two.
 func FuzzWithoutKeys(f *testing.F) {
 	for cut := range uint(200) {
+		f.Add("/app/", cut)
 		f.Add(`]: panic: {"msg":"`, cut)
 	}
 	f.Fuzz(func(t *testing.T, text string, cut uint) {
