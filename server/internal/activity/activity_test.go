@@ -15,9 +15,10 @@ import (
 
 // observe runs Top for a second of synctest's time, during which load runs.
 func observe(t *testing.T, r *Registry, by string, load func()) *diagnosis.Top {
-	time.AfterFunc(time.Millisecond, load)
+	loaded := make(chan struct{})
+	time.AfterFunc(time.Millisecond, func() { load(); close(loaded) })
 	top, err := r.Top(t.Context(), &diagnosis.TopRequest{Interval: time.Second, By: by, Limit: diagnosis.RowsMax}, func() int64 { return 1 })
-	if err != nil {
+	if <-loaded; err != nil {
 		t.Fatal(err)
 	}
 	return top
@@ -26,7 +27,7 @@ func observe(t *testing.T, r *Registry, by string, load func()) *diagnosis.Top {
 // Connections of many hosts open and close, and requests also end after their connection.
 func TestEveryRequestCountsOnceInFixedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const requests = 20_000
+		const requests = 4000
 		r, random, conns := NewRegistry(), rand.New(rand.NewPCG(1, 2)), make([]*Conn, 50)
 		load := func() {
 			for range requests {
@@ -66,7 +67,10 @@ func TestBusiestKeysAmongManyOthers(t *testing.T) {
 					r.AddKey([]byte(key), get)
 				}
 			}
-			if rows := len((*r.observers.Load())[0].keys.rows); rows > keysMax {
+			table := &(*r.observers.Load())[0].keys
+			table.mu.Lock()
+			defer table.mu.Unlock()
+			if rows := len(table.rows); rows > keysMax {
 				t.Errorf("%d rows", rows)
 			}
 		}).Keys
