@@ -75,7 +75,7 @@ func doRot(w *World, a *Action) bool {
 	if n == nil {
 		return false
 	}
-	spots := n.spots(a.Word)
+	spots := n.damage.spots(a.Word)
 	if len(spots) == 0 {
 		return false
 	}
@@ -84,12 +84,12 @@ func doRot(w *World, a *Action) bool {
 	if a.Word == "payload" {
 		w.observer.corrupting(n, int(pick))
 	}
-	if n.rot(s, a.How) != nil {
+	if n.damage.rot(s, a.How) != nil {
 		return false
 	}
 	w.count.add("rot of " + a.Word)
-	n.markRotten(s.file)
-	n.scattered = n.scattered || a.Scattered
+	n.damage.markRotten(s.file)
+	n.damage.scattered = n.damage.scattered || a.Scattered
 	return true
 }
 
@@ -98,7 +98,7 @@ func doMisplace(w *World, a *Action) bool {
 	if n == nil || from == nil {
 		return false
 	}
-	to, sources := n.logSpots("header"), from.logSpots("header")
+	to, sources := n.damage.logSpots("header"), from.damage.logSpots("header")
 	if len(to) < 2 || len(sources) < 2 {
 		return false
 	}
@@ -107,22 +107,22 @@ func doMisplace(w *World, a *Action) bool {
 	if err != nil || n.fs.Poke(target.file, target.off, block) != nil {
 		return false
 	}
-	n.markRotten(target.file)
+	n.damage.markRotten(target.file)
 	return true
 }
 
 // fileToLose returns the name and size of a file whose loss is detectable. A WAL segment qualifies if the superblock or
 // another segment refers to it.
-func (n *Node) fileToLose(class string, pick int64) (name string, keep int64) {
+func (dm *nodeDamage) fileToLose(class string, pick int64) (name string, keep int64) {
 	switch class {
 	case "super":
 		name = path.Join(dataDir, "super")
 	case "snapshot":
-		name = n.newestSnapshot()
+		name = dm.n.newestSnapshot()
 	default:
-		return n.segmentToLose(pick)
+		return dm.segmentToLose(pick)
 	}
-	size, err := n.fs.SizeOf(name)
+	size, err := dm.n.fs.SizeOf(name)
 	if err != nil {
 		return "", 0
 	}
@@ -130,8 +130,8 @@ func (n *Node) fileToLose(class string, pick int64) (name string, keep int64) {
 }
 
 // segmentToLose is fileToLose for WAL segments.
-func (n *Node) segmentToLose(pick int64) (name string, keep int64) {
-	fs, report, ok := n.proven()
+func (dm *nodeDamage) segmentToLose(pick int64) (name string, keep int64) {
+	fs, report, ok := dm.n.proven()
 	if !ok {
 		return "", 0
 	}
@@ -176,11 +176,11 @@ func doLose(w *World, a *Action) bool {
 	if n == nil {
 		return false
 	}
-	name, _ := n.fileToLose(a.Word, a.Count)
+	name, _ := n.damage.fileToLose(a.Word, a.Count)
 	if name == "" || n.fs.Delete(name) != nil {
 		return false
 	}
-	n.markDamaged()
+	n.damage.markDamaged()
 	return true
 }
 
@@ -189,11 +189,11 @@ func doShorten(w *World, a *Action) bool {
 	if n == nil {
 		return false
 	}
-	name, keep := n.fileToLose(a.Word, a.Count)
+	name, keep := n.damage.fileToLose(a.Word, a.Count)
 	if name == "" || keep == 0 || n.fs.Cut(name, w.diskDraw.Between(0, keep-1)) != nil {
 		return false
 	}
-	n.markDamaged()
+	n.damage.markDamaged()
 	return true
 }
 
@@ -203,7 +203,7 @@ func doCutLog(w *World, a *Action) bool {
 	if n == nil {
 		return false
 	}
-	spots := n.logSpots("header")
+	spots := n.damage.logSpots("header")
 	if len(spots) == 0 {
 		return false
 	}
@@ -213,7 +213,7 @@ func doCutLog(w *World, a *Action) bool {
 	if n.fs.Cut(at.file, at.off) != nil {
 		return false
 	}
-	n.markDamaged()
+	n.damage.markDamaged()
 	return true
 }
 
@@ -222,7 +222,7 @@ func doLoseWrite(w *World, a *Action) bool {
 	if n == nil {
 		return false
 	}
-	n.markDamaged()
+	n.damage.markDamaged()
 	n.disk.troubles = append(n.disk.troubles, &trouble{
 		name: a.Verb, kinds: []disk.OpKind{disk.OpWrite}, part: a.Disk.Part, skip: int(a.Disk.After), left: 1, lost: true,
 	})
@@ -246,7 +246,7 @@ func doWipe(w *World, a *Action) bool {
 	if n == nil {
 		return false
 	}
-	n.replaceDisk(&diskCopy{fs: disk.NewMem(), released: n.disks.released}, a.For)
+	n.replaceDisk(&diskCopy{fs: disk.NewMem(), released: n.checker.disks.released}, a.For)
 	w.count.add("disks wiped")
 	return true
 }
@@ -261,7 +261,8 @@ func doReplaceDisk(w *World, a *Action) bool {
 }
 
 // rot damages a spot. The disk's random stream chooses the byte.
-func (n *Node) rot(s spot, manner string) error {
+func (dm *nodeDamage) rot(s spot, manner string) error {
+	n := dm.n
 	d := n.w.diskDraw
 	at := s.off + d.Between(0, s.size-1)
 	size, err := n.fs.SizeOf(s.file)
@@ -283,9 +284,9 @@ func (n *Node) rot(s spot, manner string) error {
 }
 
 // markDamaged records that the disk has lost durable data. The checks then allow the member to stop permanently.
-func (n *Node) markDamaged() {
-	n.damaged, n.scarred, n.rotten = true, true, nil
-	n.w.count.add("disks damaged")
+func (dm *nodeDamage) markDamaged() {
+	dm.present, dm.ever, dm.rotten = true, true, nil
+	dm.n.w.count.add("disks damaged")
 }
 
 // retireDamaged leaves a member with a damaged disk down, and lets the operator replace it.
@@ -297,7 +298,7 @@ func (n *Node) retireDamaged() {
 
 // restartIfDamaged kills a damaged member, so that its next recovery detects the damage. The caller starts the member.
 func (n *Node) restartIfDamaged() {
-	if n.up && n.damaged && !n.broken {
+	if n.up && n.damage.present && !n.broken {
 		n.kill()
 	}
 }

@@ -88,7 +88,7 @@ func TestDamageBudget(t *testing.T) {
 	if !f.withinBudget(w.node(1)) {
 		t.Fatal("three sound members can't spare one")
 	}
-	w.node(3).damaged = true
+	w.node(3).damage.present = true
 	if f.withinBudget(w.node(1)) {
 		t.Error("two of three may be damaged")
 	}
@@ -98,7 +98,7 @@ func TestDamageBudget(t *testing.T) {
 	if !f.changeWithinBudget(Action{Verb: "remove", Who: byID(3)}) {
 		t.Error("the damaged member may not go")
 	}
-	w.node(3).damaged = false
+	w.node(3).damage.present = false
 	w.changeAskedAt = w.now
 	if f.withinBudget(w.node(1)) {
 		t.Error("damage in the middle of a change")

@@ -59,7 +59,7 @@ func (w *World) requestChange(change raft.ConfigChange) bool {
 		w.count.add("membership requests answered")
 		w.trace.line(w.now, eventReply, uint8(n.id), "membership: %v", rep.Err)
 		if rep.Err == nil {
-			n.checkChanged(&change, known)
+			n.checker.checkChanged(&change, known)
 		}
 	}
 	n.enqueue(replica.SubmitEvent{Requests: []*replica.Request{r}})
@@ -154,7 +154,7 @@ func doAsk(w *World, a *Action) bool {
 		w.count.add("membership requests answered")
 		w.trace.line(w.now, eventReply, uint8(n.id), "%s: %v", a.Text(), err)
 		if err == nil {
-			n.checkAsked(&change, known)
+			n.checker.checkAsked(&change, known)
 		}
 	}
 	n.enqueue(replica.SubmitEvent{Requests: []*replica.Request{r}})
@@ -209,7 +209,8 @@ func (n *Node) newAddress() string {
 
 // checkAsked checks that a change that the membership API acknowledged is reflected in a configuration that was
 // committed after the request (property R9).
-func (n *Node) checkAsked(m *replica.MemberChange, known int) {
+func (ck *nodeChecker) checkAsked(m *replica.MemberChange, known int) {
+	n := ck.n
 	for i := known; i < len(n.w.oracle.configs); i++ {
 		row, listed := n.w.oracle.configs[i].config.Find(m.ID)
 		made := false
@@ -266,7 +267,7 @@ func (n *Node) returns(address string) {
 
 // leftADisk reports whether n is a removed, stopped member with an intact disk.
 func (n *Node) leftADisk() bool {
-	if n == nil || !n.removed || n.abandoned || n.up || n.damaged || n.life == 0 {
+	if n == nil || !n.removed || n.abandoned || n.up || n.damage.present || n.life == 0 {
 		return false
 	}
 	_, listed := n.w.oracle.config.Find(n.id)
@@ -326,11 +327,11 @@ const (
 // survives reports whether a member can form a new cluster without losing committed entries.
 func (w *World) survives(n *Node) bool {
 	m, listed := w.oracle.config.Find(n.id)
-	if !listed || !m.Voter || n.damaged || n.broken || n.removed || len(w.oracle.log) == 0 || w.oracle.config.Joint() {
+	if !listed || !m.Voter || n.damage.present || n.broken || n.removed || len(w.oracle.log) == 0 || w.oracle.config.Joint() {
 		return false
 	}
 	last := len(w.oracle.log)
-	if !n.shadow.holds(raft.EntryID{Index: raft.Index(last), Term: w.oracle.log[last-1].term}) || n.shadow.hard.Term < w.elected.opened {
+	if !n.checker.shadow.holds(raft.EntryID{Index: raft.Index(last), Term: w.oracle.log[last-1].term}) || n.checker.shadow.hard.Term < w.elected.opened {
 		return false
 	}
 	_, knows := n.config0.Find(n.id)
@@ -343,8 +344,8 @@ func (n *Node) forced(found raft.Status) {
 	if len(found.Config.Config.Members) != 1 {
 		w.fail(Crashed, "V1 a survivor goes on alone", uint8(n.id), "n%d starts with the configuration %v", n.id, found.Config.Config)
 	}
-	n.checkRewritten(found)
-	n.adoptShadow(found)
+	n.checker.checkRewritten(found)
+	n.checker.adoptShadow(found)
 	n.force, n.forcedURL, w.aloneAt = forceLeft, n.at.own, found.Config.At
 	w.elected.opened = max(w.elected.opened, found.Term)
 	w.count.add("clusters made of a survivor")
@@ -358,7 +359,9 @@ func (w *World) forcedAt(e *raft.Entry, c *raft.Configuration) bool {
 
 // predatesForce reports whether the member's disk is a copy from the lineage before
 // --force-new-cluster. Only an operator may replace such data.
-func (n *Node) predatesForce() bool { return n.oldDisk != nil && n.oldDisk.aloneAt != n.w.aloneAt }
+func (n *Node) predatesForce() bool {
+	return n.damage.oldDisk != nil && n.damage.oldDisk.aloneAt != n.w.aloneAt
+}
 
 var largeVerbs = []verb{
 	{"enlist", []param{pCount("members"), pWord(true, "absent")}, doEnlist, "adds N learners in one change. `absent`: their machines don't start"},

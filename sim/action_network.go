@@ -253,12 +253,13 @@ type answers struct {
 }
 
 // noteAnswer records an outgoing response.
-func (n *Node) noteAnswer(m *raft.Message, to raft.NodeID, frame []byte) {
-	a := &n.answered[to]
+func (ck *nodeChecker) noteAnswer(m *raft.Message, to raft.NodeID, frame []byte) {
+	n := ck.n
+	a := &ck.answered[to]
 	switch m.Type {
 	case raft.AppendEntriesReply, raft.HeartbeatReply:
-		if n.forgetful() {
-			n.judgeResponse(m, n.w.node(to))
+		if ck.forgetful() {
+			ck.judgeResponse(m, n.w.node(to))
 		}
 		if m.Term > a.term {
 			*a = answers{term: m.Term, preVote: a.preVote}

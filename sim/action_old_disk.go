@@ -29,13 +29,13 @@ type diskCopy struct {
 
 func doClone(w *World, a *Action) bool {
 	n := w.damageable(a)
-	if n == nil || n.damaged || n.force == forceAsked {
+	if n == nil || n.damage.present || n.force == forceAsked {
 		return false
 	}
-	held := n.shadow.clone()
-	held.inflight, held.promise = slices.Clone(n.shadow.inflight), n.shadow.promise
-	n.oldCopy = &diskCopy{
-		fs: n.fs.Clone(), shadow: held, incarnation: n.incarnation, setAside: slices.Clone(n.setAside), released: n.disks.released, aloneAt: w.aloneAt,
+	held := n.checker.shadow.clone()
+	held.inflight, held.promise = slices.Clone(n.checker.shadow.inflight), n.checker.shadow.promise
+	n.damage.oldCopy = &diskCopy{
+		fs: n.fs.Clone(), shadow: held, incarnation: n.incarnation, setAside: slices.Clone(n.checker.setAside), released: n.checker.disks.released, aloneAt: w.aloneAt,
 	}
 	return true
 }
@@ -43,13 +43,13 @@ func doClone(w *World, a *Action) bool {
 // doRestore reverts a disk to its copy, even if no member can detect the rollback.
 func doRestore(w *World, a *Action) bool {
 	n := w.damageable(a)
-	if n == nil || n.oldCopy == nil {
+	if n == nil || n.damage.oldCopy == nil {
 		return false
 	}
-	old := n.oldCopy
+	old := n.damage.oldCopy
 	old.fs = old.fs.Crash(w.diskDraw.Rand, disk.CrashOptions{})
 	n.replaceDisk(old, a.For)
-	n.oldDisk, n.oldCopy, w.restored = &oldDisk{aloneAt: old.aloneAt}, nil, true
+	n.damage.oldDisk, n.damage.oldCopy, w.restored = &oldDisk{aloneAt: old.aloneAt}, nil, true
 	w.count.add("disks exchanged for an older copy")
 	return true
 }
@@ -58,11 +58,11 @@ func doRestore(w *World, a *Action) bool {
 func (n *Node) replaceDisk(with *diskCopy, outage int64) {
 	n.kill()
 	n.w.faults.notifyClosed(n)
-	n.loseDisk()
-	n.fs, n.shadow, n.incarnation, n.setAside, n.disks.released = with.fs, with.shadow, with.incarnation, with.setAside, with.released
-	n.oldDisk, n.waitedWith, n.force, n.scattered, n.disk.unproven = nil, nil, forceUnset, false, proofThere
+	n.checker.loseDisk()
+	n.fs, n.checker.shadow, n.incarnation, n.checker.setAside, n.checker.disks.released = with.fs, with.shadow, with.incarnation, with.setAside, with.released
+	n.damage.oldDisk, n.checker.waitedWith, n.force, n.damage.scattered, n.disk.unproven = nil, nil, forceUnset, false, proofThere
 	n.attachInjector()
-	n.markDamaged()
+	n.damage.markDamaged()
 	n.w.faults.restartAfter(n, max(1, outage))
 }
 
@@ -76,9 +76,10 @@ type oldDisk struct {
 }
 
 // findWitnesses compares the first process on a copy with what each peer has stored about the member.
-func (n *Node) findWitnesses() {
+func (ck *nodeChecker) findWitnesses() {
+	n := ck.n
 	life := raftOf(n.rep).Life()
-	n.oldDisk.nonce = life.Nonce
+	n.damage.oldDisk.nonce = life.Nonce
 	proves := func(p wal.PeerMark) bool {
 		return p.ID == n.id && p.Incarnation == n.incarnation &&
 			(p.Boot >= life.Boot || later(raft.EntryID{Term: p.Term, Index: p.Match}, raft.EntryID{Term: life.Term, Index: life.Last}))
@@ -88,14 +89,15 @@ func (n *Node) findWitnesses() {
 			continue
 		}
 		if _, report, ok := o.proven(); ok && slices.ContainsFunc(report.Super.Peers, proves) {
-			n.oldDisk.witnesses = append(n.oldDisk.witnesses, o.id)
+			n.damage.oldDisk.witnesses = append(n.damage.oldDisk.witnesses, o.id)
 		}
 	}
 }
 
 // checkIgnoresOld checks that a witness drops the Announce message of the process on the reverted disk (property S1).
-func (n *Node) checkIgnoresOld(batch []replica.Event, trace []raft.Event) {
-	if !n.w.restored || n.scarred || n.disowned == n.life {
+func (ck *nodeChecker) checkIgnoresOld(batch []replica.Event, trace []raft.Event) {
+	n := ck.n
+	if !n.w.restored || n.damage.ever || ck.disowned == n.life {
 		return
 	}
 	for _, ev := range batch {
@@ -103,7 +105,7 @@ func (n *Node) checkIgnoresOld(batch []replica.Event, trace []raft.Event) {
 		if m == nil || m.Type != raft.Announce || m.To != n.id {
 			continue
 		}
-		old := n.w.node(m.From).oldDisk
+		old := n.w.node(m.From).damage.oldDisk
 		if old == nil || old.nonce != m.Life.Nonce || !slices.Contains(old.witnesses, n.id) {
 			continue
 		}
@@ -117,15 +119,16 @@ func (n *Node) checkIgnoresOld(batch []replica.Event, trace []raft.Event) {
 
 // checkDisowned checks that a member that has been told of its lost state ignores all messages until it exits (property
 // S1).
-func (n *Node) checkDisowned(events []raft.Event) {
+func (ck *nodeChecker) checkDisowned(events []raft.Event) {
+	n := ck.n
 	for _, ev := range events {
 		if ev.Kind != raft.EventDisowned {
 			continue
 		}
-		if n.disowned == n.life {
+		if ck.disowned == n.life {
 			n.w.unsafe("S1 an old disk is found", uint8(n.id), "n%d is told again, by n%d, that it has lost state, so it is still handling messages", n.id, ev.Peer)
 		}
-		n.disowned = n.life
+		ck.disowned = n.life
 	}
 }
 
@@ -135,7 +138,7 @@ func (f *faultPlanner) restoreDisk() bool {
 	switch {
 	case n == nil:
 		return false
-	case n.oldCopy == nil || f.d.Percent(15):
+	case n.damage.oldCopy == nil || f.d.Percent(15):
 		return f.w.perform(Action{Verb: "clone", Who: byID(n.id)})
 	}
 	if f.d.Percent(50) {
@@ -156,7 +159,7 @@ func (f *faultPlanner) restoreAmongSlow(n *Node) {
 		}
 	}
 	f.w.strikeAfter(soon, func() {
-		if f.running && !n.damaged && (f.w.plan.BeyondBudget || f.withinBudget(n)) {
+		if f.running && !n.damage.present && (f.w.plan.BeyondBudget || f.withinBudget(n)) {
 			f.w.perform(restore)
 		}
 	})

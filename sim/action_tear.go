@@ -33,7 +33,7 @@ func (n *Node) syncBegins(op disk.Op) {
 // tearIfSyncing carries out the planned tear if a batch of entries waits for its sync.
 func (n *Node) tearIfSyncing() {
 	a, write := n.disk.tear, n.disk.wal.last
-	entries := slices.ContainsFunc(n.shadow.inflight, func(p *raft.Persist) bool { return len(p.Entries) > 0 })
+	entries := slices.ContainsFunc(n.checker.shadow.inflight, func(p *raft.Persist) bool { return len(p.Entries) > 0 })
 	if a == nil || !entries || !n.disk.wal.unsynced(write.Name, write.Offset) {
 		return
 	}

@@ -29,7 +29,7 @@ func doHeal(w *World, _ *Action) bool {
 	w.net.heal()
 	for _, n := range w.nodes {
 		n.clientUp = !n.broken
-		n.replaceMemory()
+		n.damage.replaceMemory()
 		n.endPauses()
 		n.repairDisk()
 		if n.stuck() {

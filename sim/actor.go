@@ -74,8 +74,8 @@ func (n *Node) tellTime(a *actor) {
 		a.gap = standstill{from: a.told, until: n.w.now}
 	}
 	a.told = n.w.now
-	n.ticks[a.id]++
-	n.checkAnswered()
+	n.checker.ticks[a.id]++
+	n.checker.checkAnswered()
 	if a.ticks == 1 {
 		a.machine.Step(a.oneTick, &a.out)
 	} else {
@@ -134,7 +134,7 @@ func (n *Node) turn(a *actor) {
 		n.parked = append(n.parked, a.take)
 		return
 	}
-	n.checkQueue(a)
+	n.checker.checkQueue(a)
 	a.events = a.batch(n)
 	a.info = turnInfo{}
 	a.taken(n, a.events)
@@ -165,7 +165,7 @@ func (n *Node) endTurn(a *actor) {
 	if !n.after(a, &a.info, &a.out) {
 		return // the process stopped or hung during this turn
 	}
-	n.checkIdle(a)
+	n.checker.checkIdle(a)
 	clear(a.events)
 	n.later(a.info.work, eventOutput, a.give)
 }
@@ -223,7 +223,7 @@ func (n *Node) emit(out *replica.Output) {
 		n.setPeers(*out.Peers)
 	}
 	for _, f := range out.Frames {
-		n.checkPromise(f.To, f.Frame)
+		n.checker.checkPromise(f.To, f.Frame)
 		n.w.net.send(n.id, f.To, f.Frame)
 	}
 	for _, j := range out.Jobs {
@@ -291,7 +291,7 @@ func (r *jobRun) endStep() {
 		return
 	}
 	if r.done && r.err == nil && r.job.Name == "snapshot" {
-		n.checkSnapshots(snapshotWritten)
+		n.checker.checkSnapshots(snapshotWritten)
 	}
 	delay := n.w.nodeDraw.Between(20, 2000)
 	if !over {
@@ -317,29 +317,29 @@ func (n *Node) before(a *actor, t *turnInfo, batch []replica.Event) {
 	switch a.id {
 	case replica.ToCore:
 		t.raft = raftOf(n.rep).Checkpoint()
-		t.leaderTerm = n.termOfLeaderHeard(batch)
+		t.leaderTerm = n.checker.termOfLeaderHeard(batch)
 		t.refused = refusals(batch)
-		t.late = n.countLate(batch)
-		n.noteUnread(batch)
-		n.noteArrivals(&t.raft, batch)
+		t.late = n.checker.countLate(batch)
+		n.checker.noteUnread(batch)
+		n.checker.noteArrivals(&t.raft, batch)
 	case replica.ToLog:
 		n.disk.logging, n.disk.written = true, n.disk.written[:0]
-		n.shadow.expectPromises(batch)
+		n.checker.shadow.expectPromises(batch)
 		for _, ev := range batch {
 			if p := replica.PersistOf(ev); p != nil {
 				t.persist = append(t.persist, p)
 			}
 		}
 		if len(t.persist) > 0 {
-			n.checkWrites(t.persist)
+			n.checker.checkWrites(t.persist)
 			n.w.noteWrites(t.persist)
-			n.shadow.begin(t.persist)
+			n.checker.shadow.begin(t.persist)
 			n.w.observer.memberChanged(n)
 		}
 	case replica.ToApply:
 		for i, ev := range batch {
 			n.w.oracle.observe(n, ev)
-			batch[i] = n.spoil(ev)
+			batch[i] = n.damage.spoil(ev)
 		}
 		n.w.load.answering = n.w.now + t.work
 	}
@@ -362,49 +362,51 @@ func (n *Node) after(a *actor, t *turnInfo, out *replica.Output) bool {
 		n.stopAfterError(out.Fatal)
 		return false
 	}
-	n.noteDamage(out)
+	n.checker.noteDamage(out)
 	switch a.id {
 	case replica.ToCore:
-		n.checkPolicy(out)
-		n.noteRenewals()
-		n.afterCore(t, out)
+		n.checker.checkPolicy(out)
+		n.checker.noteRenewals()
+		n.checker.afterCore(t, out)
 		n.w.meter.noteRoles()
 	case replica.ToLog:
-		n.afterLog(out)
-		n.checkScrubbed()
+		n.checker.afterLog(out)
+		n.checker.checkScrubbed()
 	case replica.ToApply:
-		n.afterApply()
-		n.countVoidEnds()
+		n.checker.afterApply()
+		n.checker.countVoidEnds()
 	}
 	n.w.observer.turnEnded(n, a)
 	return true
 }
 
 // afterLog updates the shadow with the writes that the log actor reports as durable.
-func (n *Node) afterLog(out *replica.Output) {
+func (ck *nodeChecker) afterLog(out *replica.Output) {
+	n := ck.n
 	for _, ev := range out.Events {
 		if h, ok := replica.PromisedOf(ev); ok {
 			n.w.count.add("votes kept apart from a full log")
-			n.shadow.promised(h)
+			ck.shadow.promised(h)
 			n.w.elected.voted(n, h)
 		}
 		done, ok := ev.(replica.PersistedEvent)
 		if !ok {
 			continue
 		}
-		n.checkSynced(done.Write)
-		for _, p := range n.shadow.finish(done.Write) {
+		ck.checkSynced(done.Write)
+		for _, p := range ck.shadow.finish(done.Write) {
 			n.w.elected.voted(n, p.HardState)
 		}
 		if n.w.trace.verbose() {
-			n.w.trace.line(n.w.now, eventCommit, uint8(n.id), "on disk: %s", n.shadow.text())
+			n.w.trace.line(n.w.now, eventCommit, uint8(n.id), "on disk: %s", ck.shadow.text())
 		}
 	}
 }
 
 // afterCore checks the Raft node's own invariants, and the invariants between members, after a turn of the core
 // actor.
-func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
+func (ck *nodeChecker) afterCore(t *turnInfo, out *replica.Output) {
+	n := ck.n
 	w, node := n.w, raftOf(n.rep)
 	if err := raft.CheckState(node); err != nil {
 		w.unsafe("raft.CheckState", uint8(n.id), "%v", err)
@@ -412,28 +414,28 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 	if err := raft.CheckStep(t.raft, node.Checkpoint()); err != nil {
 		w.unsafe("raft.CheckStep", uint8(n.id), "%v", err)
 	}
-	n.noteHearsay(out.Trace)
+	ck.noteHearsay(out.Trace)
 	role, term, commit := node.Role(), node.Term(), node.Commit()
 	if role == raft.Leader && (n.last.role != raft.Leader || n.last.term != term) {
 		w.elected.leads(n, term)
 	}
 	w.elected.began(n, out.Trace, term)
-	n.checkPreVotes(out.Trace)
-	n.countSuccession(out.Trace)
+	ck.checkPreVotes(out.Trace)
+	ck.countSuccession(out.Trace)
 	if role == raft.Leader && (t.late || n.last.role != role || n.last.term != term) {
-		n.checkAnswers(term)
+		ck.checkAnswers(term)
 	}
-	n.checkFollowsLeader(t.leaderTerm, role, term)
-	n.checkSearch(t.refused, out.Trace)
-	n.checkCut(out.Events)
-	n.checkOffers(out.Snapshots)
-	n.checkDisowned(out.Trace)
-	n.checkIgnoresOld(n.actors[replica.ToCore].events, out.Trace)
-	n.checkMonotonic(term, commit)
-	n.checkLeads(role, commit)
-	n.checkConfigured(commit)
-	n.checkJoiners(node, role)
-	n.checkEntryMemory(node)
+	ck.checkFollowsLeader(t.leaderTerm, role, term)
+	ck.checkSearch(t.refused, out.Trace)
+	ck.checkCut(out.Events)
+	ck.checkOffers(out.Snapshots)
+	ck.checkDisowned(out.Trace)
+	ck.checkIgnoresOld(n.actors[replica.ToCore].events, out.Trace)
+	ck.checkMonotonic(term, commit)
+	ck.checkLeads(role, commit)
+	ck.checkConfigured(commit)
+	ck.checkJoiners(node, role)
+	ck.checkEntryMemory(node)
 	if role != n.last.role || term != n.last.term {
 		w.rec.role(n, role, term)
 		w.trace.mark(w.now, eventRole, uint8(n.id), uint64(role), uint64(term), uint64(commit))
@@ -442,21 +444,21 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 		w.trace.line(w.now, eventCommit, uint8(n.id), "committed up to %d", commit)
 	}
 	n.last.role, n.last.term, n.last.leader, n.last.commit, n.last.persisted = role, term, node.Leader(), commit, node.PersistedIndex()
-	n.tailMax = max(n.tailMax, node.PersistedIndex()-min(node.PersistedIndex(), commit))
+	ck.tailMax = max(ck.tailMax, node.PersistedIndex()-min(node.PersistedIndex(), commit))
 	n.noteConfig(node)
-	n.noteDisowned(node)
+	ck.noteDisowned(node)
 	w.observer.persisting(out.Events)
 	if out.HandOver != replica.HandOverNone {
 		w.count.add("hand-overs for a " + out.HandOver.String())
 	}
-	n.aborted = false
+	ck.aborted = false
 	for _, ev := range out.Trace {
-		n.aborted = n.aborted || ev.Kind == raft.EventTransferAborted
+		ck.aborted = ck.aborted || ev.Kind == raft.EventTransferAborted
 		if ev.Kind == raft.EventTruncated {
-			n.cutIn = ev.Term
+			ck.cutIn = ev.Term
 		}
 		w.count.add("raft " + ev.Kind.String())
-		n.checkConflict(&ev)
+		ck.checkConflict(&ev)
 		w.decided(n, ev)
 		w.observer.decided(n, ev)
 		if w.trace.verbose() {
@@ -469,21 +471,22 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 func (n *Node) noteConfig(node *raft.Node) {
 	if at := node.ConfigAt(); at != n.configAt || len(n.config0.Members) == 0 {
 		n.configAt, n.config0 = at, node.Status().Config.Config
-		n.joiners = slices.ContainsFunc(n.config0.Members, func(m raft.Member) bool { return m.Joining })
+		n.checker.joiners = slices.ContainsFunc(n.config0.Members, func(m raft.Member) bool { return m.Joining })
 	}
 }
 
 // afterApply compares the member's state machine with the oracle and with the other members.
-func (n *Node) afterApply() {
+func (ck *nodeChecker) afterApply() {
+	n := ck.n
 	s := stateOf(n.rep)
 	if s.AppliedIndex() == n.last.applied {
 		return
 	}
-	if n.memory == memorySpoilt && !n.sameAgain(s) {
+	if n.damage.memory == memorySpoilt && !n.damage.sameAgain(s) {
 		n.last.applied = s.AppliedIndex()
 		return
 	}
-	n.checkApplied(s)
-	n.checkEndings(n.last.applied+1, s.AppliedIndex())
+	ck.checkApplied(s)
+	ck.checkEndings(n.last.applied+1, s.AppliedIndex())
 	n.last.applied = s.AppliedIndex()
 }

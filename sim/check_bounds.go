@@ -28,11 +28,11 @@ func (w *World) checkBounded() {
 		if len(snapshots) > snapshotFilesMax {
 			w.fail(Stuck, "V4 bounded snapshots", uint8(n.id), "n%d keeps %d snapshot files: %s", n.id, len(snapshots), strings.Join(snapshots, " "))
 		}
-		if most := n.segmentsMax(); len(segments) > most {
+		if most := n.checker.segmentsMax(); len(segments) > most {
 			w.fail(Stuck, "V4 bounded log", uint8(n.id), "n%d keeps %d segments of %d bytes, at most %d are allowed: %s",
 				n.id, len(segments), w.plan.Replica.SegmentBytes, most, strings.Join(segments, " "))
 		}
-		if spares, most := n.list("", ".spare"), n.sparesMax(); len(spares) > most {
+		if spares, most := n.list("", ".spare"), n.checker.sparesMax(); len(spares) > most {
 			w.fail(Stuck, "V4 bounded log", uint8(n.id), "n%d keeps %d spare segments, at most %d are allowed", n.id, len(spares), most)
 		}
 	}
@@ -44,26 +44,26 @@ func (w *World) checkBounded() {
 //   - uncommitted entries that a later leader has overwritten, which stay on disk until a snapshot covers them;
 //   - a few segments that are preallocated or partly filled;
 //   - headers and unused space, which can take up half of a small segment.
-func (n *Node) segmentsMax() int {
-	k := n.w.plan.Replica
-	log := 4*max(k.SnapshotLogBytesMin, n.deferralMax(), 256<<10) + (int64(k.CatchUpEntries)+int64(n.tailMax))*int64(8<<10)
+func (ck *nodeChecker) segmentsMax() int {
+	k := ck.n.w.plan.Replica
+	log := 4*max(k.SnapshotLogBytesMin, ck.deferralMax(), 256<<10) + (int64(k.CatchUpEntries)+int64(ck.tailMax))*int64(8<<10)
 	return int(2*log/k.SegmentBytes) + 12
 }
 
 // deferralMax returns how many bytes of log may accumulate while the member defers a snapshot of a small state.
-func (n *Node) deferralMax() int64 {
-	k := n.w.plan.Replica
+func (ck *nodeChecker) deferralMax() int64 {
+	k := ck.n.w.plan.Replica
 	return min(k.SnapshotLogBytes, k.DiskBudgetBytes/2)
 }
 
 // sparesMax returns a bound on the number of the member's spares, the WAL segment files kept for reuse. The member
 // may keep as many as fit in half of its disk budget, or wal.SparesDefault if that is more. Recovery may add one
 // more. After a disk error there is no bound, because a failed removal leaves a file behind until the next start.
-func (n *Node) sparesMax() int {
-	if n.disk.errors > 0 {
+func (ck *nodeChecker) sparesMax() int {
+	if ck.n.disk.errors > 0 {
 		return math.MaxInt
 	}
-	k := n.w.plan.Replica
+	k := ck.n.w.plan.Replica
 	return max(int(k.DiskBudgetBytes/2/k.SegmentBytes), wal.SparesDefault) + 1
 }
 
@@ -86,7 +86,8 @@ func (n *Node) list(dir string, suffixes ...string) (names []string) {
 // checkQueue checks that the input queue of an actor, one of a member's event loops, is bounded
 // (property V4). Even while the actor is stalled, the other actors must respect its flow-control limits.
 // checkQueue runs just before the actor takes its next batch of events, when the queue is longest.
-func (n *Node) checkQueue(a *actor) {
+func (ck *nodeChecker) checkQueue(a *actor) {
+	n := ck.n
 	if a.ticks > 100 {
 		n.w.count.add("queues of an actor that stood still")
 	}
@@ -101,7 +102,7 @@ func (n *Node) checkQueue(a *actor) {
 	others := 64 + 4*len(n.w.nodes) + 2*int((n.w.now-a.emptied)/n.tickMicros)
 	bounded := func(what string, got, most int) {
 		if got > most {
-			n.queueTooLong(a, what, got, most)
+			ck.queueTooLong(a, what, got, most)
 		}
 	}
 	bounded("writes", q.Writes, 1)
@@ -114,7 +115,8 @@ func (n *Node) checkQueue(a *actor) {
 	bounded("other events", q.Others, others)
 }
 
-func (n *Node) queueTooLong(a *actor, what string, got, most int) {
+func (ck *nodeChecker) queueTooLong(a *actor, what string, got, most int) {
+	n := ck.n
 	n.w.fail(Stuck, "V4 bounded queues", uint8(n.id), "%d %s are queued for n%d's %s actor; the limit is %d (%d ticks since its last batch)",
 		got, what, n.id, actorNames[a.id], most, a.ticks)
 }
@@ -122,8 +124,9 @@ func (n *Node) queueTooLong(a *actor, what string, got, most int) {
 // checkEntryMemory checks that the log entries that the Raft node holds in memory are bounded (property
 // V4), even while the disk or the state machine is stalled. The one message or entry that reaches a
 // limit may exceed that limit. The check scans the entries, so it runs only on every 16th tick.
-func (n *Node) checkEntryMemory(node *raft.Node) {
-	if n.ticks[replica.ToCore]%16 != 0 {
+func (ck *nodeChecker) checkEntryMemory(node *raft.Node) {
+	n := ck.n
+	if ck.ticks[replica.ToCore]%16 != 0 {
 		return
 	}
 	k := &n.w.plan.Raft

@@ -128,26 +128,27 @@ type openRequest struct {
 }
 
 // expectAnswer records that the member has accepted a request and owes a response.
-func (n *Node) expectAnswer(o *op) {
-	n.open = append(n.open, openRequest{op: o, life: n.life, ticks: n.ticks})
+func (ck *nodeChecker) expectAnswer(o *op) {
+	ck.open = append(ck.open, openRequest{op: o, life: ck.n.life, ticks: ck.ticks})
 }
 
 // checkAnswered checks that a running member responds to every request, at the latest when the request times out
 // (property R11). The timeout is counted first by the event loop that runs Raft, and then by the loop that applies
 // entries, so a stall of either loop delays the response. The limit allows for the slowest case, a keep-alive that
 // takes two internal requests: one renews the lease, and one clears the checkpoint of its remaining TTL.
-func (n *Node) checkAnswered() {
+func (ck *nodeChecker) checkAnswered() {
+	n := ck.n
 	limit := int64(3*n.w.plan.Replica.RequestTimeoutTicks + 4*n.w.plan.Raft.ElectionTicks)
-	for len(n.open) > 0 {
-		r := &n.open[0]
+	for len(ck.open) > 0 {
+		r := &ck.open[0]
 		if r.life == n.life && r.op.serverAnswer == AnswerPending {
-			waited := min(n.ticks[replica.ToCore]-r.ticks[replica.ToCore], n.ticks[replica.ToApply]-r.ticks[replica.ToApply])
+			waited := min(ck.ticks[replica.ToCore]-r.ticks[replica.ToCore], ck.ticks[replica.ToApply]-r.ticks[replica.ToApply])
 			if waited > limit {
 				n.w.unsafe("R11 every request is answered", uint8(n.id), "%s has no response after %d ticks", r.op.text(), waited)
 			}
 			return // the remaining requests are newer
 		}
-		n.open = n.open[1:]
+		ck.open = ck.open[1:]
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 // idle with replica.Replica.IdleTicks (property V8). The server sleeps through such ticks, so their output
 // would be late. checkIdle runs after each batch of the actor's input: a.turnTicks ticks and the events in
 // a.events.
-func (n *Node) checkIdle(a *actor) {
+func (ck *nodeChecker) checkIdle(a *actor) {
+	n := ck.n
 	if len(a.events) > 0 {
 		a.idleTicks = 0
 	} else if a.idleTicks -= a.turnTicks; a.idleTicks >= 0 && a.turnTicks > 0 && hasTimelyOutput(&a.out) {

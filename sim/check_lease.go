@@ -43,7 +43,8 @@ func (b *leaseBook) checkGap(l *leaseRecord, term raft.Term) {
 
 // checkRenewalRefusal checks the reason for which a member has refused a renewal (property L6). Only a flood of reads and
 // lease requests may overload a renewal, and a follower needs no disk to forward a renewal to its leader.
-func (n *Node) checkRenewalRefusal(o *op) {
+func (ck *nodeChecker) checkRenewalRefusal(o *op) {
+	n := ck.n
 	const check = "L6 load costs no lease"
 	node := raftOf(n.rep)
 	switch reads := n.rep.Core.PendingReads(); {
@@ -62,7 +63,8 @@ type renewalArrival struct {
 
 // noteRenewals records the renewals that a leader has accepted in the core's last turn, unless their leases were nearly
 // due. Until the apply actor sees a renewal, its clock may advance by a heartbeat interval without counting as a stall (L5).
-func (n *Node) noteRenewals() {
+func (ck *nodeChecker) noteRenewals() {
+	n := ck.n
 	w, core, term := n.w, n.rep.Core, raftOf(n.rep).Term()
 	led := raftOf(n.rep).Role() == raft.Leader && n.last.role == raft.Leader && n.last.term == term
 	if !led || core.Stranded() || core.PendingReads() >= w.plan.Replica.PendingMax {
@@ -200,15 +202,16 @@ func (o *oracle) noteEnding(index uint64, before int) {
 
 // checkEndings checks the lease revocations among the entries [from, to], which the member has just applied:
 // each must delete exactly the lease's keys, in one revision (property L3).
-func (n *Node) checkEndings(from, to uint64) {
+func (ck *nodeChecker) checkEndings(from, to uint64) {
 	for i := from; i <= to; i++ {
-		for _, e := range n.w.oracle.endings[i] {
-			n.checkEnding(i, &e)
+		for _, e := range ck.n.w.oracle.endings[i] {
+			ck.checkEnding(i, &e)
 		}
 	}
 }
 
-func (n *Node) checkEnding(index uint64, e *ending) {
+func (ck *nodeChecker) checkEnding(index uint64, e *ending) {
+	n := ck.n
 	view := stateOf(n.rep).View().KV
 	if e.revision-1 < view.CompactRevision() {
 		return // the revision before the revocation is compacted
@@ -253,7 +256,8 @@ func (b *leaseBook) checkCheckpoint(asOf uint64, c state.LeaseCheckpoint) {
 // remaining TTLs (property M2). The member must have applied the whole committed log. Comparing the
 // members' state hashes is not enough, because the hashes also agree if all members make the same
 // mistake.
-func (n *Node) checkLeases(s *state.State) {
+func (ck *nodeChecker) checkLeases(s *state.State) {
+	n := ck.n
 	w := n.w
 	found := 0
 	s.AscendLeases(func(got state.Lease) bool {

@@ -167,8 +167,8 @@ func TestCleanStopDuringHungSync(t *testing.T) {
 	w := worldWithHistory(t, 1)
 	n := w.node(2)
 	for range 10 { // until the last batch is one that no mark proves yet: the stop writes one
-		last := n.shadow.last()
-		if !w.runUntil(w.now+10*second, func() bool { return n.up && n.shadow.last() > last }) {
+		last := n.checker.shadow.last()
+		if !w.runUntil(w.now+10*second, func() bool { return n.up && n.checker.shadow.last() > last }) {
 			t.Fatal("n2 appends nothing")
 		}
 		for _, a := range []Action{{Verb: "hangsync", Who: byID(2), For: 10 * second}, {Verb: "stop", Who: byID(2), For: 100 * millisecond}} {
@@ -230,14 +230,14 @@ func TestOldCopyFindsMovedPeers(t *testing.T) {
 	w.faults.running = true // or each update would move its member at once
 	n := w.node(3)
 	performAll(t, w, 3*second, Action{Verb: "clone", Who: byID(3)}, Action{Verb: "wipe", Who: byID(3)})
-	if !w.runUntil(w.now+20*second, func() bool { return !n.forgetful() }) { // the seed's network loses a tenth of all frames
+	if !w.runUntil(w.now+20*second, func() bool { return !n.checker.forgetful() }) { // the seed's network loses a tenth of all frames
 		t.Fatalf("n3 has not rejoined after the wipe: %s", w.clusterStatus())
 	}
 	performAll(t, w, 3*second,
 		Action{Verb: "update", Who: byID(1)}, Action{Verb: "move", Who: byID(1)},
 		Action{Verb: "update", Who: byID(2)}, Action{Verb: "move", Who: byID(2)})
 	performAll(t, w, second, Action{Verb: "restore", Who: byID(3)})
-	if !w.runUntil(w.now+20*second, func() bool { return !n.forgetful() }) {
+	if !w.runUntil(w.now+20*second, func() bool { return !n.checker.forgetful() }) {
 		t.Errorf("n3 has not rejoined: %s", w.clusterStatus())
 	}
 }

@@ -78,7 +78,8 @@ func oldVoters(c raft.Configuration) voterSet {
 // checkChanged checks that an acknowledged membership change is reflected in a committed configuration
 // (property R9). known is the number of configurations that had been committed when the change was
 // requested.
-func (n *Node) checkChanged(change *raft.ConfigChange, known int) {
+func (ck *nodeChecker) checkChanged(change *raft.ConfigChange, known int) {
+	n := ck.n
 	for i := known; i < len(n.w.oracle.configs); i++ {
 		if c := &n.w.oracle.configs[i].config; !c.Joint() && reflectsChange(c, change) {
 			return
@@ -104,7 +105,8 @@ func reflectsChange(c *raft.Configuration, change *raft.ConfigChange) bool {
 // checkConfigured checks that a member whose commit index has advanced uses a configuration at least as
 // new as the last one committed at or below that index (property R9). This must hold whether the member
 // got the configuration from its log, from its own snapshot or from a leader's snapshot.
-func (n *Node) checkConfigured(commit raft.Index) {
+func (ck *nodeChecker) checkConfigured(commit raft.Index) {
+	n := ck.n
 	if commit == n.last.commit {
 		return
 	}
@@ -222,31 +224,31 @@ const joinerTicks = 10
 // that was added as a voter, and is a learner until it catches up. Once a joiner has caught up, the
 // leader must promote it soon, regardless of other joiners. checkJoiners is called after each batch of
 // Raft events, but checks only once per tick.
-func (n *Node) checkJoiners(node *raft.Node, role raft.Role) {
-	if role == raft.Leader && n.joiners && n.joinersSeen != n.ticks[replica.ToCore] {
+func (ck *nodeChecker) checkJoiners(node *raft.Node, role raft.Role) {
+	if role == raft.Leader && ck.joiners && ck.joinersSeen != ck.ticks[replica.ToCore] {
 		s := node.Status()
 		term, _ := node.TermAt(s.Commit)
-		n.checkReadyJoiners(&s, term == s.Term)
+		ck.checkReadyJoiners(&s, term == s.Term)
 	}
 }
 
 // checkReadyJoiners reports a liveness violation if a learner has been ready for automatic promotion for more than
 // joinerTicks. The opened flag says whether the leader has committed an entry of its own term, which it must do
 // before it changes the configuration.
-func (n *Node) checkReadyJoiners(s *raft.Status, opened bool) {
-	now := n.ticks[replica.ToCore]
-	led := now == n.joinersSeen+1 // this check also ran on this leader in the previous tick
-	n.joinersSeen = now
+func (ck *nodeChecker) checkReadyJoiners(s *raft.Status, opened bool) {
+	now := ck.ticks[replica.ToCore]
+	led := now == ck.joinersSeen+1 // this check also ran on this leader in the previous tick
+	ck.joinersSeen = now
 	free := led && opened && s.Config.At.Index <= s.Commit && !s.Config.Config.Joint() && s.Transferee == 0
 	for _, p := range s.Progress {
 		m, _ := s.Config.Config.Find(p.ID)
 		ready := free && m.Joining && m.Incarnation != 0 && p.RecentActive && p.Match >= s.Config.At.Index && p.Match >= s.Persisted-s.Persisted/promotionLag
-		switch since := &n.joinerReady[p.ID]; {
+		switch since := &ck.joinerReady[p.ID]; {
 		case !ready:
 			*since = now
 		case now > *since+joinerTicks:
-			n.w.fail(Stuck, "V1 a joiner that has caught up becomes a voter", uint8(p.ID), "leader n%d has for %d ticks not promoted n%d, which matches index %d of %d, in %v",
-				n.id, now-*since, p.ID, p.Match, s.Persisted, s.Config.Config)
+			ck.n.w.fail(Stuck, "V1 a joiner that has caught up becomes a voter", uint8(p.ID), "leader n%d has for %d ticks not promoted n%d, which matches index %d of %d, in %v",
+				ck.n.id, now-*since, p.ID, p.Match, s.Persisted, s.Config.Config)
 		}
 	}
 }
@@ -271,7 +273,7 @@ func (w *World) noteJoiners(before, next *raft.Configuration) {
 			}
 		case !listed && n.life == 0:
 			w.count.add("joiners removed that never started")
-		case !listed && int(n.shadow.last()) < len(w.oracle.log)*9/10:
+		case !listed && int(n.checker.shadow.last()) < len(w.oracle.log)*9/10:
 			w.count.add("joiners removed before they caught up")
 		}
 	}

@@ -36,7 +36,7 @@ func (w *World) awaitRelays() {
 func (w *World) following() (list []process) {
 	leader := w.leader()
 	for _, n := range w.survivors() {
-		if leader == nil || !n.up || n.forgetful() {
+		if leader == nil || !n.up || n.checker.forgetful() {
 			continue
 		}
 		if term, _ := raftOf(n.rep).TermAt(n.last.commit); term == leader.last.term && n.configAt == leader.configAt {

@@ -27,16 +27,16 @@ type ballot struct {
 	term  raft.Term
 }
 
-func (n *Node) ballot(term raft.Term) ballot {
-	return ballot{voter: n.id, disk: len(n.disks.lost), term: term}
+func (ck *nodeChecker) ballot(term raft.Term) ballot {
+	return ballot{voter: ck.n.id, disk: len(ck.disks.lost), term: term}
 }
 
 // ballotFor finds the voter's durable vote for the candidate in the given term, and reports whether there is one. If
 // the voter's disk was replaced, the vote may be on an earlier disk, so ballotFor searches all of the voter's disks,
 // newest first. If c ties the voter to one disk, only a vote on that disk counts.
 func (e *elections) ballotFor(candidate *Node, term raft.Term, voter *Node, c *raft.Configuration) (ballot, bool) {
-	for b := voter.ballot(term); b.disk >= 0; b.disk-- {
-		if e.votes[b] == candidate.id && voter.accepted(c, b.disk) {
+	for b := voter.checker.ballot(term); b.disk >= 0; b.disk-- {
+		if e.votes[b] == candidate.id && voter.checker.accepted(c, b.disk) {
 			return b, true
 		}
 	}
@@ -87,7 +87,7 @@ func (e *elections) voted(n *Node, hard raft.HardState) {
 	if hard.Vote == 0 {
 		return
 	}
-	b := n.ballot(hard.Term)
+	b := n.checker.ballot(hard.Term)
 	if before, ok := e.votes[b]; ok && before != hard.Vote {
 		e.w.unsafe("R2 one vote a term", uint8(n.id), "voted for n%d and n%d in term %d", before, hard.Vote, hard.Term)
 	}
@@ -128,9 +128,10 @@ func (e *elections) began(n *Node, events []raft.Event, term raft.Term) {
 const promiseBytesMax = 256
 
 // checkPromise checks that a term, vote or acknowledgement of entries is durable before the member sends
-// it (properties R2 and R7). It compares the outgoing frame with n.shadow, the simulator's own record of
+// it (properties R2 and R7). It compares the outgoing frame with ck.shadow, the simulator's own record of
 // the member's durable state, and so detects a violation even if no crash follows.
-func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
+func (ck *nodeChecker) checkPromise(to raft.NodeID, frame []byte) {
+	n := ck.n
 	if len(frame) > promiseBytesMax || transport.Kind(frame[4]) != transport.KindRaft {
 		return
 	}
@@ -143,25 +144,25 @@ func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
 		n.w.count.add("unsynced messages")
 		return
 	}
-	n.noteAnswer(&m, to, frame)
+	ck.noteAnswer(&m, to, frame)
 	prospective := m.Type == raft.RequestPreVote || m.Type == raft.RequestPreVoteReply
-	if !prospective && m.Term > n.shadow.hard.Term {
-		n.w.unsafe("R2 a term is durable before it is sent", uint8(n.id), "%v to n%d in term %d, but the durable state is %s", m.Type, to, m.Term, n.shadow.text())
+	if !prospective && m.Term > ck.shadow.hard.Term {
+		n.w.unsafe("R2 a term is durable before it is sent", uint8(n.id), "%v to n%d in term %d, but the durable state is %s", m.Type, to, m.Term, ck.shadow.text())
 	}
 	switch m.Type {
 	case raft.RequestVote:
-		n.checkVoteDurable(&m, n.id)
+		ck.checkVoteDurable(&m, n.id)
 	case raft.RequestVoteReply:
 		if !m.Reject {
-			n.checkVoteDurable(&m, to)
+			ck.checkVoteDurable(&m, to)
 		}
 	case raft.AppendEntriesReply:
-		if !m.Reject && m.Match > n.shadow.last() {
-			n.w.unsafe("R7 acknowledged entries are durable", uint8(n.id), "acknowledges index %d to n%d, but the durable state is %s", m.Match, to, n.shadow.text())
+		if !m.Reject && m.Match > ck.shadow.last() {
+			n.w.unsafe("R7 acknowledged entries are durable", uint8(n.id), "acknowledges index %d to n%d, but the durable state is %s", m.Match, to, ck.shadow.text())
 		}
-		n.checkSameEntry(&m, to)
+		ck.checkSameEntry(&m, to)
 	case raft.TimeoutNow:
-		n.checkTimeoutNow(&m, to)
+		ck.checkTimeoutNow(&m, to)
 	}
 }
 
@@ -170,36 +171,38 @@ func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
 // check is skipped if the leader has just aborted the transfer, because it may have appended entries since it queued
 // the message. It is also skipped if the target is damaged or permanently out, or is in a later term and so will
 // ignore the message.
-func (n *Node) checkTimeoutNow(m *raft.Message, to raft.NodeID) {
+func (ck *nodeChecker) checkTimeoutNow(m *raft.Message, to raft.NodeID) {
+	n := ck.n
 	node, other := raftOf(n.rep), n.w.node(to)
-	if node.Role() != raft.Leader || node.Term() != m.Term || other == nil || other.outForGood() || other.damaged || n.aborted || other.shadow.hard.Term > m.Term {
+	if node.Role() != raft.Leader || node.Term() != m.Term || other == nil || other.outForGood() || other.damage.present || ck.aborted || other.checker.shadow.hard.Term > m.Term {
 		return
 	}
-	if last := endOf(node); !other.heldDurably(&n.config0, last) {
+	if last := endOf(node); !other.checker.heldDurably(&n.config0, last) {
 		n.w.fail(Stuck, "V1 a member that is to take over can win", uint8(n.id), "n%d is sent TimeoutNow in term %d with only %s; the leader's log ends at %v",
-			to, m.Term, other.shadow.text(), last)
+			to, m.Term, other.checker.shadow.text(), last)
 	}
 }
 
-func (n *Node) checkVoteDurable(m *raft.Message, candidate raft.NodeID) {
-	h := n.shadow.hard
+func (ck *nodeChecker) checkVoteDurable(m *raft.Message, candidate raft.NodeID) {
+	h := ck.shadow.hard
 	if h.Term > m.Term || h.Term == m.Term && h.Vote == candidate {
 		return
 	}
-	n.w.unsafe("R2 a vote is durable before it is sent", uint8(n.id), "%v carries a vote for n%d in term %d, but the durable state is %s",
-		m.Type, candidate, m.Term, n.shadow.text())
+	ck.n.w.unsafe("R2 a vote is durable before it is sent", uint8(ck.n.id), "%v carries a vote for n%d in term %d, but the durable state is %s",
+		m.Type, candidate, m.Term, ck.shadow.text())
 }
 
 // checkSameEntry checks that the durable entry at an acknowledged index is the entry that the member means to
 // acknowledge, and not a conflicting entry that has yet to be overwritten (R7).
-func (n *Node) checkSameEntry(m *raft.Message, to raft.NodeID) {
+func (ck *nodeChecker) checkSameEntry(m *raft.Message, to raft.NodeID) {
+	n := ck.n
 	node := raftOf(n.rep)
 	if m.Reject || node.Term() != m.Term {
 		return
 	}
-	if term, ok := termAt(node, m.Match); ok && !n.shadow.holds(raft.EntryID{Index: m.Match, Term: term}) {
+	if term, ok := termAt(node, m.Match); ok && !ck.shadow.holds(raft.EntryID{Index: m.Match, Term: term}) {
 		n.w.unsafe("R7 acknowledged entries are durable", uint8(n.id), "acknowledges %d@%d to n%d, but a different entry is durable: %s",
-			m.Match, term, to, n.shadow.text())
+			m.Match, term, to, ck.shadow.text())
 	}
 }
 
@@ -215,27 +218,28 @@ type entryOrigin struct {
 // checkWrites checks writes to a member's log before they are durable. It checks R3 (a leader never truncates its
 // log) and R4 (Log Matching: entries with the same index and term are equal and follow entries of the same term, so
 // by induction all earlier entries are equal too).
-func (n *Node) checkWrites(writes []*raft.Persist) {
+func (ck *nodeChecker) checkWrites(writes []*raft.Persist) {
+	n := ck.n
 	w := n.w
 	for _, p := range writes {
 		if p.Truncate != 0 && w.elected.leaders[p.HardState.Term] == n.id {
 			w.unsafe("R3 leader append-only", uint8(n.id), "leader of term %d truncates from %d", p.HardState.Term, p.Truncate)
 		}
 		for i := range p.Entries {
-			prev, known := n.termBefore(p, i)
-			n.checkMatching(&p.Entries[i], prev, known)
+			prev, known := ck.termBefore(p, i)
+			ck.checkMatching(&p.Entries[i], prev, known)
 		}
 	}
 }
 
 // termBefore returns the term of the entry that precedes p.Entries[i], and whether that term is known.
 // The term is unknown if the entry is in another write that is not durable yet.
-func (n *Node) termBefore(p *raft.Persist, i int) (raft.Term, bool) {
+func (ck *nodeChecker) termBefore(p *raft.Persist, i int) (raft.Term, bool) {
 	if i > 0 {
 		return p.Entries[i-1].Term, true
 	}
 	before := p.Entries[0].Index - 1
-	switch s := &n.shadow; {
+	switch s := &ck.shadow; {
 	case p.Reset != nil && p.Reset.Last.Index == before:
 		return p.Reset.Last.Term, true
 	case before == s.base.Index:
@@ -246,7 +250,8 @@ func (n *Node) termBefore(p *raft.Persist, i int) (raft.Term, bool) {
 	return 0, false
 }
 
-func (n *Node) checkMatching(e *raft.Entry, prev raft.Term, known bool) {
+func (ck *nodeChecker) checkMatching(e *raft.Entry, prev raft.Term, known bool) {
+	n := ck.n
 	seen := n.w.oracle.entries
 	if raft.EntryCRC(*e) != e.CRC {
 		n.w.unsafe("S2 entries keep their content", uint8(n.id), "entry %v does not match its CRC", e.ID())
@@ -267,7 +272,8 @@ func (n *Node) checkMatching(e *raft.Entry, prev raft.Term, known bool) {
 // majority, or on a majority of each half of a joint configuration (property R7). A member doesn't count
 // if the leader knew that the member had lost durable state, whatever the member had acknowledged
 // before.
-func (n *Node) checkCommitted(commit raft.Index) {
+func (ck *nodeChecker) checkCommitted(commit raft.Index) {
+	n := ck.n
 	node := raftOf(n.rep)
 	term, ok := termAt(node, commit)
 	if !ok {
@@ -281,7 +287,7 @@ func (n *Node) checkCommitted(commit raft.Index) {
 		o.newestCommit = id
 	}
 	durable := func(c *raft.Configuration) bool {
-		return n.w.quorum(c, func(o *Node) bool { return o.heldDurably(c, id) && !slices.Contains(n.disowns, o.id) })
+		return n.w.quorum(c, func(o *Node) bool { return o.checker.heldDurably(c, id) && !slices.Contains(ck.disowns, o.id) })
 	}
 	if durable(&n.config0) {
 		return
@@ -298,15 +304,15 @@ func (n *Node) checkCommitted(commit raft.Index) {
 // noteDisowned records the peers that this member knows to have lost durable state, so that
 // checkCommitted doesn't count them toward a quorum. The list applies only from the member's next batch
 // of events, because in the current batch the member may have committed before it learned of the loss.
-func (n *Node) noteDisowned(node *raft.Node) {
-	n.disowns = n.disowns[:0]
-	if !n.w.restored {
+func (ck *nodeChecker) noteDisowned(node *raft.Node) {
+	ck.disowns = ck.disowns[:0]
+	if !ck.n.w.restored {
 		return
 	}
 	marks, _, _ := node.PeerMarks()
 	for _, m := range marks {
 		if m.Nonce == 0 {
-			n.disowns = append(n.disowns, m.ID)
+			ck.disowns = append(ck.disowns, m.ID)
 		}
 	}
 }
@@ -338,7 +344,7 @@ func (w *World) durableText(c *raft.Configuration) string {
 	text := ""
 	for _, m := range c.Members {
 		if node := w.node(m.ID); node != nil {
-			text += " n" + m.ID.String() + ": " + node.shadow.text()
+			text += " n" + m.ID.String() + ": " + node.checker.shadow.text()
 		}
 	}
 	return text
@@ -347,7 +353,8 @@ func (w *World) durableText(c *raft.Configuration) string {
 // checkSynced checks that when the WAL reports a write as durable, the simulated disk has no unsynced
 // part of that write (a basis of property R7). The other checks trust the WAL's report, so it is
 // verified at once, and not only after a power loss.
-func (n *Node) checkSynced(write raft.Write) {
+func (ck *nodeChecker) checkSynced(write raft.Write) {
+	n := ck.n
 	if n.w.plan.unsynced() {
 		return
 	}
@@ -361,7 +368,8 @@ func (n *Node) checkSynced(write raft.Write) {
 // countLate updates the coverage counters for stale responses in the batch of a leader or candidate: responses from
 // an earlier term, and votes that were meant for another candidate. It reports whether a leader receives an append
 // or heartbeat response from an earlier term.
-func (n *Node) countLate(batch []replica.Event) (late bool) {
+func (ck *nodeChecker) countLate(batch []replica.Event) (late bool) {
+	n := ck.n
 	node := raftOf(n.rep)
 	if node.Role() == raft.Follower {
 		return false
@@ -372,7 +380,7 @@ func (n *Node) countLate(batch []replica.Event) (late bool) {
 			continue
 		}
 		if m.To != n.id {
-			n.countMisdelivered(node, m)
+			ck.countMisdelivered(node, m)
 			continue
 		}
 		if m.Term >= node.Term() {
@@ -385,7 +393,7 @@ func (n *Node) countLate(batch []replica.Event) (late bool) {
 				continue
 			}
 			n.w.count.add("replies to an earlier leadership")
-			if n.cutIn > m.Term {
+			if ck.cutIn > m.Term {
 				n.w.count.add("replies from before the leader's log was cut")
 			}
 		case raft.RequestVoteReply:
@@ -398,13 +406,13 @@ func (n *Node) countLate(batch []replica.Event) (late bool) {
 }
 
 // countMisdelivered counts the misdelivered votes and pre-votes that this candidate could mistake for its own.
-func (n *Node) countMisdelivered(node *raft.Node, m *raft.Message) {
+func (ck *nodeChecker) countMisdelivered(node *raft.Node, m *raft.Message) {
 	switch {
 	case m.Reject:
 	case m.Type == raft.RequestVoteReply && node.Role() == raft.Candidate && m.Term == node.Term():
-		n.w.count.add("votes for a rival")
+		ck.n.w.count.add("votes for a rival")
 	case m.Type == raft.RequestPreVoteReply && node.Role() == raft.PreCandidate && m.Term == node.Term()+1:
-		n.w.count.add("pre-votes for a rival")
+		ck.n.w.count.add("pre-votes for a rival")
 	}
 }
 
@@ -412,9 +420,10 @@ func (n *Node) countMisdelivered(node *raft.Node, m *raft.Message) {
 // match index and heartbeat round must not exceed what the follower has acknowledged in that term. Commits (property
 // R7) depend on the index, and linearizable reads (C1) on the round. A response from an earlier term proves nothing:
 // either log may have been truncated since, and the follower may have followed other leaders.
-func (n *Node) checkAnswers(term raft.Term) {
+func (ck *nodeChecker) checkAnswers(term raft.Term) {
+	n := ck.n
 	for _, p := range raftOf(n.rep).Status().Progress {
-		a := n.w.node(p.ID).answered[n.id]
+		a := n.w.node(p.ID).checker.answered[n.id]
 		switch {
 		case a.term > term:
 			continue // the follower has moved to a later term, and only its latest term is recorded
@@ -431,14 +440,15 @@ func (n *Node) checkAnswers(term raft.Term) {
 
 // checkPreVotes checks that a member that claims to have won a pre-vote was really granted pre-votes by
 // a quorum (part of property V3).
-func (n *Node) checkPreVotes(trace []raft.Event) {
+func (ck *nodeChecker) checkPreVotes(trace []raft.Event) {
+	n := ck.n
 	for i := range trace {
 		ev := &trace[i]
 		if ev.Kind != raft.EventBecameCandidate || ev.Reason != raft.ReasonPreVoteWon {
 			continue
 		}
 		before, now := n.config0, raftOf(n.rep).Status().Config.Config
-		would := func(m *Node) bool { return m == n || m.answered[n.id].preVote >= ev.Term }
+		would := func(m *Node) bool { return m == n || m.checker.answered[n.id].preVote >= ev.Term }
 		if !n.w.quorum(&before, would) && !n.w.quorum(&now, would) {
 			n.w.unsafe("V3 a candidate has the pre-votes of a quorum", uint8(n.id), "n%d campaigns in term %d without the pre-votes of a quorum of %v", n.id, ev.Term, now)
 		}
@@ -448,7 +458,8 @@ func (n *Node) checkPreVotes(trace []raft.Event) {
 
 // countSuccession updates the coverage counters for early elections. When the leader's connections close, followers
 // assume that its process has exited, and campaign without waiting for the election timeout.
-func (n *Node) countSuccession(trace []raft.Event) {
+func (ck *nodeChecker) countSuccession(trace []raft.Event) {
+	n := ck.n
 	for i := range trace {
 		switch ev := &trace[i]; {
 		case ev.Kind == raft.EventBecamePreCandidate && ev.Reason == raft.ReasonPeerClosed:
@@ -467,7 +478,8 @@ func (n *Node) countSuccession(trace []raft.Event) {
 // checkMonotonic checks that, within one run of a member's process, the term and commit index never
 // decrease, and applied ≤ commit (property R8). If a leader has advanced its commit index, it also calls
 // checkCommitted. It is called after each batch of events that the Raft node processes.
-func (n *Node) checkMonotonic(term raft.Term, commit raft.Index) {
+func (ck *nodeChecker) checkMonotonic(term raft.Term, commit raft.Index) {
+	n := ck.n
 	w := n.w
 	if term < n.last.term || commit < n.last.commit {
 		w.unsafe("R8 term and commit never fall", uint8(n.id), "term %d → %d, commit %d → %d", n.last.term, term, n.last.commit, commit)
@@ -478,14 +490,15 @@ func (n *Node) checkMonotonic(term raft.Term, commit raft.Index) {
 	if commit > n.last.commit {
 		w.trace.mark(w.now, eventCommit, uint8(n.id), uint64(commit), uint64(term), 0)
 		if raftOf(n.rep).Role() == raft.Leader {
-			n.checkCommitted(commit)
+			ck.checkCommitted(commit)
 		}
 	}
 }
 
 // termOfLeaderHeard returns a candidate's term if the batch has a message from that term's leader that must make the
 // candidate a follower. It returns 0 if there is no such message, or if the member is not a candidate.
-func (n *Node) termOfLeaderHeard(batch []replica.Event) raft.Term {
+func (ck *nodeChecker) termOfLeaderHeard(batch []replica.Event) raft.Term {
+	n := ck.n
 	node := raftOf(n.rep)
 	if node.Role() != raft.Candidate {
 		return 0
@@ -495,10 +508,10 @@ func (n *Node) termOfLeaderHeard(batch []replica.Event) raft.Term {
 		if m == nil || m.To != n.id || m.Term != node.Term() || n.w.elected.leaders[m.Term] != m.From {
 			continue
 		}
-		if n.w.node(m.From).forgetful() {
+		if n.w.node(m.From).checker.forgetful() {
 			continue // the candidate rightly ignores a leader whose disk it knows to be reverted
 		}
-		if (m.Type == raft.AppendEntries || m.Type == raft.Heartbeat) && !senderRestarted(m, node, batch) && !n.heardOfCommitAfter(m.Term) {
+		if (m.Type == raft.AppendEntries || m.Type == raft.Heartbeat) && !senderRestarted(m, node, batch) && !ck.heardOfCommitAfter(m.Term) {
 			return m.Term
 		}
 	}
@@ -523,7 +536,8 @@ func senderRestarted(m *raft.Message, node *raft.Node, batch []replica.Event) bo
 // checkFollowsLeader checks that a candidate that receives a message from the leader of its term becomes
 // a follower (Raft §5.2; property V1, liveness). heard is the term in which the candidate received such
 // a message in the last batch of events, or 0 (see termOfLeaderHeard).
-func (n *Node) checkFollowsLeader(heard raft.Term, role raft.Role, term raft.Term) {
+func (ck *nodeChecker) checkFollowsLeader(heard raft.Term, role raft.Role, term raft.Term) {
+	n := ck.n
 	if heard != 0 && role == raft.Candidate && term == heard {
 		n.w.fail(Stuck, "V1 a candidate that hears the leader follows it", uint8(n.id), "n%d is still a candidate in term %d, although it received a message from that term's leader", n.id, term)
 	}
@@ -533,7 +547,8 @@ func (n *Node) checkFollowsLeader(heard raft.Term, role raft.Role, term raft.Ter
 // or demoted steps down once that configuration is committed (thesis §4.2.2). A leader promotes only a
 // learner that has nearly caught up, because commits would otherwise wait for the new voter (thesis
 // §4.2.1).
-func (n *Node) checkLeads(role raft.Role, commit raft.Index) {
+func (ck *nodeChecker) checkLeads(role raft.Role, commit raft.Index) {
+	n := ck.n
 	if role != raft.Leader {
 		return
 	}
@@ -549,14 +564,15 @@ func (n *Node) checkLeads(role raft.Role, commit raft.Index) {
 		n.w.unsafe("R9 a leader is a voter", uint8(n.id), "n%d is the leader of term %d, but not a voter in the committed configuration %v", n.id, node.Term(), config)
 	}
 	if changed && at.Term == node.Term() && n.last.role == role {
-		n.checkPromoted(&config)
+		ck.checkPromoted(&config)
 	}
 }
 
 // promotionLag bounds the lag of a learner at its promotion: it may lack 1/promotionLag of the leader's log.
 const promotionLag = 10
 
-func (n *Node) checkPromoted(next *raft.Configuration) {
+func (ck *nodeChecker) checkPromoted(next *raft.Configuration) {
+	n := ck.n
 	mine := n.last.persisted // as of the previous batch: the promotion may predate the leader's latest write
 	for _, m := range next.Members {
 		before, known := n.config0.Find(m.ID)
@@ -564,7 +580,7 @@ func (n *Node) checkPromoted(next *raft.Configuration) {
 			continue
 		}
 		o := n.w.node(m.ID)
-		if has := o.shadow.last(); has < mine-mine/promotionLag && !o.forgetful() { // the leader may not know yet that the learner lost its disk
+		if has := o.checker.shadow.last(); has < mine-mine/promotionLag && !o.checker.forgetful() { // the leader may not know yet that the learner lost its disk
 			n.w.unsafe("R9 only caught-up learners are promoted", uint8(n.id), "n%d is promoted with last index %d; the leader's is %d", m.ID, has, mine)
 		}
 	}

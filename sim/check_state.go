@@ -14,7 +14,8 @@ import (
 // checkApplied checks that a member that has applied index i has the reference model's revision at i,
 // and the same state hash as every other member at i (property M1). At random, it also compares the
 // member's keys with the model (M2).
-func (n *Node) checkApplied(s *state.State) {
+func (ck *nodeChecker) checkApplied(s *state.State) {
+	n := ck.n
 	w, index := n.w, s.AppliedIndex()
 	if index < n.last.applied {
 		w.unsafe("R8 applied never falls", uint8(n.id), "applied %d → %d", n.last.applied, index)
@@ -40,17 +41,18 @@ func (n *Node) checkApplied(s *state.State) {
 	}
 	w.trace.mark(w.now, eventCheck, uint8(n.id), index, hash, 0)
 	if at.leases && index == uint64(len(w.oracle.log)) {
-		n.checkLeases(s)
+		ck.checkLeases(s)
 	}
 	if w.oracle.draw.Chance(w.modelPPM()) {
-		n.checkModel(s.View())
+		ck.checkModel(s.View())
 	}
 }
 
 // checkModel checks that the member's keys equal the reference model's (property M2). It reads all keys
 // from both at up to four revisions: the current revision, a random readable revision, a compacted
 // revision and a future revision.
-func (n *Node) checkModel(v *state.View) {
+func (ck *nodeChecker) checkModel(v *state.View) {
+	n := ck.n
 	w, m := n.w, n.w.oracle.model
 	compact, now := max(v.CompactRevision(), 0), v.Revision()
 	revs := []int64{now, w.oracle.draw.Between(compact, now)}
@@ -72,14 +74,15 @@ func (n *Node) checkModel(v *state.View) {
 			w.unsafe("M2 model equality", uint8(n.id), "range at %d of %d: %s", rev, now, diff)
 		}
 	}
-	n.checkHashKV(v)
+	ck.checkHashKV(v)
 	w.count.add("model comparisons")
 }
 
 // checkHashKV checks that etcd's HashKV call returns the same hash for the member as for the reference
 // model, at the current revision (property M2). The hash covers every retained version of each key,
 // including versions that checkModel doesn't read.
-func (n *Node) checkHashKV(v *state.View) {
+func (ck *nodeChecker) checkHashKV(v *state.View) {
+	n := ck.n
 	m, now, compact := n.w.oracle.model, v.Revision(), v.CompactRevision()
 	if slices.ContainsFunc(m.Compactions, func(c mvccmodel.Compaction) bool { return c.Revision == now }) {
 		return // the member may return the hash that it cached during that compaction
@@ -94,15 +97,16 @@ func (n *Node) checkHashKV(v *state.View) {
 // (property M1). It is called if the member keeps running after comparing hashes. It reports a violation if a quorum
 // of intact members has reported a different hash at the member's newest hashed entry. A peer whose state is an
 // unverified copy of a snapshot doesn't count.
-func (n *Node) checkNotOutvoted(config *raft.Configuration, others []replica.MemberHashes) {
+func (ck *nodeChecker) checkNotOutvoted(config *raft.Configuration, others []replica.MemberHashes) {
+	n := ck.n
 	own := n.rep.Apply.StateHashes()
-	if n.memory != memorySpoilt || len(own) == 0 {
+	if n.damage.memory != memorySpoilt || len(own) == 0 {
 		return
 	}
 	newest := own[len(own)-1]
 	differs := func(h replica.StateHash) bool { return h.At == newest.At && h.Hash != newest.Hash }
 	contradicts := func(o *Node) bool {
-		return o.memory == memorySound && slices.ContainsFunc(others, func(m replica.MemberHashes) bool {
+		return o.damage.memory == memorySound && slices.ContainsFunc(others, func(m replica.MemberHashes) bool {
 			return m.Member == o.id && m.Copied == 0 && slices.ContainsFunc(m.Hashes, differs)
 		})
 	}

@@ -15,122 +15,117 @@ import (
 
 // checkStarted compares the recovered state of a member that has just started with its durable state before the
 // start.
-func (n *Node) checkStarted(s *recovery.Started) {
+func (ck *nodeChecker) checkStarted(s *recovery.Started) {
+	n := ck.n
 	found := raftOf(n.rep).Status()
 	bound, _ := n.w.oracle.config.Find(n.id)
 	repaired := false
-	n.endIfResumed(found.Config.Config.Lineage)
+	ck.endIfResumed(found.Config.Config.Lineage)
 	switch {
 	case n.force == forceAsked:
 		n.forced(found)
 	case found.Incarnation == n.incarnation:
-		repaired = len(n.waitedWith) > 0
+		repaired = len(ck.waitedWith) > 0
 	case s.Rejoined || bound.Incarnation == found.Incarnation: // an earlier start may have crashed just after it rejoined
-		n.rejoined()
+		ck.rejoined()
 	}
-	n.incarnation, n.waitedWith = found.Incarnation, nil
-	n.checkRecovered(repaired)
+	n.incarnation, ck.waitedWith = found.Incarnation, nil
+	ck.checkRecovered(repaired)
 	n.w.observer.recovered(n)
 	if repaired {
 		n.w.count.add("damaged logs mended")
 	}
-	if repaired || n.scattered { // the damaged entries were repaired, or were not needed
-		n.markRepaired()
+	if repaired || n.damage.scattered { // the damaged entries were repaired, or were not needed
+		n.damage.markRepaired()
 	}
-	if n.oldDisk != nil && n.oldDisk.nonce == 0 {
-		n.findWitnesses()
+	if n.damage.oldDisk != nil && n.damage.oldDisk.nonce == 0 {
+		ck.findWitnesses()
 	}
 }
 
 // rejoined checks and records that the cluster has readmitted the member with a new, empty log.
-func (n *Node) rejoined() {
-	n.checkSetAside(n.waitedWith)
-	n.loseDisk()
-	n.shadow.init()
-	n.disks.released, n.oldDisk, n.memory = len(n.disks.lost), nil, memorySound
+func (ck *nodeChecker) rejoined() {
+	n := ck.n
+	ck.checkSetAside(ck.waitedWith)
+	ck.loseDisk()
+	ck.shadow.init()
+	ck.disks.released, n.damage.oldDisk, n.damage.memory = len(ck.disks.lost), nil, memorySound
 	n.disk.unproven = proofThere
-	n.markRepaired()
+	n.damage.markRepaired()
 	n.w.count.add("members taken in again")
 }
 
-// markRepaired stops counting the member's disk as damaged, unless the disk has lost writes or an active
-// fault will lose some. The simulator limits the number of disks that are damaged at a time, so it may
-// then damage another disk.
-func (n *Node) markRepaired() {
-	n.scattered, n.rotten = false, nil
-	n.damaged = n.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
-}
-
-// adoptShadow resets n.shadow, the simulator's record of the member's durable state, to the term, vote
+// adoptShadow resets ck.shadow, the simulator's record of the member's durable state, to the term, vote
 // and log that the member has recovered.
-func (n *Node) adoptShadow(found raft.Status) {
-	term := func(i raft.Index) raft.Term { t, _ := termAt(raftOf(n.rep), i); return t }
-	n.shadow = shadow{hard: raft.HardState{Term: found.Term, Vote: found.Vote}, base: raft.EntryID{Index: found.First - 1, Term: term(found.First - 1)}}
+func (ck *nodeChecker) adoptShadow(found raft.Status) {
+	term := func(i raft.Index) raft.Term { t, _ := termAt(raftOf(ck.n.rep), i); return t }
+	ck.shadow = shadow{hard: raft.HardState{Term: found.Term, Vote: found.Vote}, base: raft.EntryID{Index: found.First - 1, Term: term(found.First - 1)}}
 	for i := found.First; i <= found.Last; i++ {
-		n.shadow.log = append(n.shadow.log, entryDigest{term: term(i)})
+		ck.shadow.log = append(ck.shadow.log, entryDigest{term: term(i)})
 	}
 }
 
 // checkRecovered checks that a restarted member recovers everything that it had synced, and recovers
 // each interrupted write either completely or not at all (property S1). This also extends the checks of
 // votes and terms (R2, R8) across restarts.
-func (n *Node) checkRecovered(repaired bool) {
+func (ck *nodeChecker) checkRecovered(repaired bool) {
+	n := ck.n
 	w, node := n.w, raftOf(n.rep)
 	found := node.Status()
 	n.last = seen{role: found.Role, term: found.Term, commit: found.Commit, persisted: node.PersistedIndex(),
 		applied: uint64(stateOf(n.rep).AppliedIndex())}
 	w.countRecovery(n)
 	n.configAt, n.config0 = found.Config.At, found.Config.Config
-	lostPower := n.lostPower
-	n.lostPower = false
-	outcomes := n.shadow.outcomes(w.plan.splitsWrites())
+	lostPower := ck.lostPower
+	ck.lostPower = false
+	outcomes := ck.shadow.outcomes(w.plan.splitsWrites())
 	var tried []string
 	for i := range outcomes {
 		o := &outcomes[i]
-		if n.matches(o, found) {
-			if len(n.shadow.inflight) > 0 && i > 0 {
+		if ck.matches(o, found) {
+			if len(ck.shadow.inflight) > 0 && i > 0 {
 				w.count.add("unfinished writes found whole")
-			} else if len(n.shadow.inflight) > 0 {
+			} else if len(ck.shadow.inflight) > 0 {
 				w.count.add("unfinished writes lost")
 			}
-			n.shadow = *o
+			ck.shadow = *o
 			w.elected.voted(n, o.hard)
 			return
 		}
 		tried = append(tried, o.text())
 	}
 	switch {
-	case n.installed(found):
-	case n.disk.unproven != proofThere && n.shadow.keeps(found):
+	case ck.installed(found):
+	case n.disk.unproven != proofThere && ck.shadow.keeps(found):
 		// The disk lost the newest write before any later write recorded that it had been synced.
 		// Recovery can't tell that from a torn write (docs/reference/log-format.md, recovery step 6). Only entries
 		// can be lost this way, because terms and votes are written twice.
 		w.count.add("losses that nothing can tell")
-		n.loseDisk()
-		n.adoptShadow(found)
-	case lostPower && w.plan.unsynced() && n.shadow.keeps(found):
-		n.loseUnsynced(found)
+		ck.loseDisk()
+		ck.adoptShadow(found)
+	case lostPower && w.plan.unsynced() && ck.shadow.keeps(found):
+		ck.loseUnsynced(found)
 	case repaired:
-		n.checkRewritten(found)
-		if !holdsEntry(node, n.shadow.end()) {
+		ck.checkRewritten(found)
+		if !holdsEntry(node, ck.shadow.end()) {
 			w.count.add(countTailReplaced)
 		}
-		n.adoptShadow(found)
+		ck.adoptShadow(found)
 	default:
 		w.unsafe("S1 recovery finds what was synced", uint8(n.id), "term %d vote %v log [%d, %d] matches no possible durable state: %s",
 			found.Term, found.Vote, found.First, found.Last, strings.Join(tried, "; "))
-		n.adoptShadow(found) // in case the run continues (Options.GoOn)
+		ck.adoptShadow(found) // in case the run continues (Options.GoOn)
 	}
 }
 
-func (n *Node) matches(o *shadow, found raft.Status) bool {
+func (ck *nodeChecker) matches(o *shadow, found raft.Status) bool {
 	// Compare the last entry's term even if the log is empty: a snapshot can replace a log that ends at the same
 	// index.
-	if found.Term != o.hard.Term || found.Vote != o.hard.Vote || endOf(raftOf(n.rep)) != o.end() {
+	if found.Term != o.hard.Term || found.Vote != o.hard.Vote || endOf(raftOf(ck.n.rep)) != o.end() {
 		return false
 	}
 	for i := max(found.First, o.base.Index+1); i <= found.Last; i++ {
-		term, ok := termAt(raftOf(n.rep), i)
+		term, ok := termAt(raftOf(ck.n.rep), i)
 		if !ok || term != o.log[i-o.base.Index-1].term {
 			return false
 		}
@@ -140,23 +135,23 @@ func (n *Node) matches(o *shadow, found raft.Status) bool {
 
 // installed reports whether recovery has finished an interrupted snapshot installation (docs/reference/log-format.md, recovery
 // steps 9 and 10). The sign is an empty log that starts right after the member's snapshot, beyond the last entry
-// that the simulator saw become durable. In that case installed updates n.shadow, the simulator's record of the
+// that the simulator saw become durable. In that case installed updates ck.shadow, the simulator's record of the
 // member's durable state. A snapshot from a later term advances the term and clears the vote.
-func (n *Node) installed(found raft.Status) bool {
-	applied := raft.Index(stateOf(n.rep).AppliedIndex())
-	log := n.w.oracle.log
-	if found.Last != applied || found.First != found.Last+1 || applied <= n.shadow.last() || int(applied) > len(log) {
+func (ck *nodeChecker) installed(found raft.Status) bool {
+	applied := raft.Index(stateOf(ck.n.rep).AppliedIndex())
+	log := ck.n.w.oracle.log
+	if found.Last != applied || found.First != found.Last+1 || applied <= ck.shadow.last() || int(applied) > len(log) {
 		return false
 	}
-	last, hard := raft.EntryID{Index: applied, Term: log[applied-1].term}, n.shadow.hard
+	last, hard := raft.EntryID{Index: applied, Term: log[applied-1].term}, ck.shadow.hard
 	if last.Term > hard.Term {
 		hard.Term, hard.Vote = last.Term, 0
 	}
 	if found.Term != hard.Term || found.Vote != hard.Vote {
 		return false
 	}
-	n.shadow.base, n.shadow.hard = last, hard
-	n.shadow.log, n.shadow.inflight = nil, nil
+	ck.shadow.base, ck.shadow.hard = last, hard
+	ck.shadow.log, ck.shadow.inflight = nil, nil
 	return true
 }
 
@@ -164,8 +159,9 @@ func (n *Node) installed(found raft.Status) bool {
 // checkSuper to compare after a power loss. Finding the version takes a scan of the WAL, so superHeld does it
 // only if the disk is undamaged and the coming power loss will tear all unsynced writes. In all other cases it
 // returns 0, which skips the check.
-func (n *Node) superHeld() uint64 {
-	if !n.tears || n.damaged {
+func (ck *nodeChecker) superHeld() uint64 {
+	n := ck.n
+	if !n.tears || n.damage.present {
 		return 0
 	}
 	return superVersion(n.fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true}))
@@ -174,7 +170,8 @@ func (n *Node) superHeld() uint64 {
 // checkSuper checks that the WAL's superblock (its metadata file) has survived a power loss: the version on
 // disk must be at least the given version, which was durable before (property S1). The WAL writes and syncs the
 // superblock's two copies one after the other, so one copy is always intact.
-func (n *Node) checkSuper(held uint64) {
+func (ck *nodeChecker) checkSuper(held uint64) {
+	n := ck.n
 	if held == 0 {
 		return
 	}
@@ -216,9 +213,10 @@ func (d *diskState) noteSnapshotName(old, name string) {
 // checkSnapshots checks that when a member reports a snapshot as written or received, the file and its
 // name are durable (part of property S1). This matters because the WAL may then discard the entries that
 // the snapshot covers.
-func (n *Node) checkSnapshots(origin snapshotOrigin) {
+func (ck *nodeChecker) checkSnapshots(origin snapshotOrigin) {
+	n := ck.n
 	n.disk.unreported[origin] = ""
-	if n.damaged || n.disk.errors > 0 {
+	if n.damage.present || n.disk.errors > 0 {
 		return // the disk loses synced writes, or has returned an error
 	}
 	for _, name := range n.fs.Volatile() {
@@ -232,31 +230,32 @@ func (n *Node) checkSnapshots(origin snapshotOrigin) {
 // checkCut checks that the log is compacted up to a snapshot only when the member's own log is durable
 // up to the snapshot's last entry (part of property S1). A member applies entries once they are durable
 // on a quorum, so its snapshot can be ahead of its own WAL.
-func (n *Node) checkCut(events []replica.Event) {
+func (ck *nodeChecker) checkCut(events []replica.Event) {
+	n := ck.n
 	for _, ev := range events {
 		meta := replica.CompactOf(ev)
 		if meta == nil {
 			continue
 		}
-		if n.cutFor = meta.Last; !n.damaged && !n.shadow.holds(meta.Last) {
-			n.w.unsafe("S1 the log is cut below what is durable", uint8(n.id), "the log is compacted for a snapshot at %v, but is durable only up to %v", meta.Last, n.shadow.end())
+		if ck.cutFor = meta.Last; !n.damage.present && !ck.shadow.holds(meta.Last) {
+			n.w.unsafe("S1 the log is cut below what is durable", uint8(n.id), "the log is compacted for a snapshot at %v, but is durable only up to %v", meta.Last, ck.shadow.end())
 		}
 	}
 }
 
-// noteUnread records in n.unread which snapshot the member has found to be unreadable, according to a
+// noteUnread records in ck.unread which snapshot the member has found to be unreadable, according to a
 // batch of its input events. Writing a new snapshot clears the record, because the new file may replace
 // the unreadable file.
-func (n *Node) noteUnread(batch []replica.Event) {
+func (ck *nodeChecker) noteUnread(batch []replica.Event) {
 	for _, ev := range batch {
 		switch ev := ev.(type) {
 		case replica.SnapshotSentEvent:
 			if ev.Unreadable {
-				n.unread = ev.Last
+				ck.unread = ev.Last
 			}
 		case replica.JobDoneEvent:
 			if ev.Job.Name == "snapshot" && ev.Err == nil {
-				n.unread = raft.EntryID{}
+				ck.unread = raft.EntryID{}
 			}
 		}
 	}
@@ -265,60 +264,28 @@ func (n *Node) noteUnread(batch []replica.Event) {
 // checkOffers checks that a leader never tries to send a snapshot that it knows to be unreadable, since
 // the follower would never catch up (property V1, liveness). The leader must write a new snapshot
 // instead.
-func (n *Node) checkOffers(orders []replica.SnapshotOrder) {
+func (ck *nodeChecker) checkOffers(orders []replica.SnapshotOrder) {
 	for _, o := range orders {
-		if o.Last == n.unread {
-			n.w.fail(Stuck, "V1 an unreadable snapshot is not offered again", uint8(n.id), "snapshot %v is offered to n%v again", o.Last, o.To)
+		if o.Last == ck.unread {
+			ck.n.w.fail(Stuck, "V1 an unreadable snapshot is not offered again", uint8(ck.n.id), "snapshot %v is offered to n%v again", o.Last, o.To)
 		}
-	}
-}
-
-// rotten tracks injected corruption in a cold file: a snapshot, or a WAL segment that is no longer
-// written. A running member reads such a file only during its periodic checksum verification
-// (scrubbing).
-type rotten struct {
-	passes   int64 // the number of completed scrub passes after which the disk is checked
-	failures int   // the number of checks that have found the disk still damaged
-}
-
-// markRotten records that the simulator has corrupted a file. If the file is a snapshot or an old WAL
-// segment, and the disk has no other damage, the member's background verification must find and repair
-// the damage (see checkScrubbed).
-func (n *Node) markRotten(file string) {
-	alone := !n.damaged
-	n.markDamaged()
-	if alone && n.up && n.w.plan.Replica.ScrubTicks > 0 && n.cold()(file) {
-		n.rotten = &rotten{}
-		n.awaitPass()
-	}
-}
-
-// awaitPass postpones checkScrubbed until the member has started and completed a new verification pass over its
-// files. The pass in progress doesn't count, because it may have read the file before the damage occurred.
-func (n *Node) awaitPass() { n.rotten.passes = n.rep.Log.Scrubbed().Passes + 2 }
-
-// cold returns a function that reports whether a file is a snapshot, or a WAL segment other than the newest.
-func (n *Node) cold() func(file string) bool {
-	rows, err := wal.List(n.fs.Clone(), dataDir)
-	newest := lastSegment(rows)
-	return func(file string) bool {
-		return strings.HasSuffix(file, ".snap") || err == nil && strings.HasSuffix(file, ".wal") && path.Base(file) != newest
 	}
 }
 
 // noteDamage records the disk damage and the repairs that the member reports. It is a violation
 // (property S1) to report damage that the simulator never injected.
-func (n *Node) noteDamage(out *replica.Output) {
+func (ck *nodeChecker) noteDamage(out *replica.Output) {
+	n := ck.n
 	for _, d := range out.Damage {
-		n.unhealed++
+		ck.unhealed++
 		n.w.count.add("damage found by a running member")
 		n.w.trace.line(n.w.now, eventFault, uint8(n.id), "finds %s damaged at %d, entries %d to %d: %s", d.File, d.Offset, d.First, d.Last, d.What)
-		if !n.scarred && n.disk.errors == 0 {
+		if !n.damage.ever && n.disk.errors == 0 {
 			n.w.unsafe("S1 only damage is reported", uint8(n.id), "%s at %d: %s, but no damage was injected", d.File, d.Offset, d.What)
 		}
 	}
 	if h := out.Healed; h.Places > 0 {
-		n.unhealed -= h.Places
+		ck.unhealed -= h.Places
 		n.w.trace.line(n.w.now, eventFault, uint8(n.id), "has healed %d damaged places; snapshot %v, the log starts at %d", h.Places, h.Snapshot, h.First)
 	}
 }
@@ -327,22 +294,23 @@ func (n *Node) noteDamage(out *replica.Output) {
 // Once the member has verified all its files since the damage, and reports all damage as repaired, it
 // must be able to start from a copy of the disk. The disk then counts as intact, so any later failure to
 // restart is a bug.
-func (n *Node) checkScrubbed() {
-	r := n.rotten
-	if r == nil || n.unhealed > 0 || n.rep.Log.Scrubbed().Passes < r.passes {
+func (ck *nodeChecker) checkScrubbed() {
+	n := ck.n
+	r := n.damage.rotten
+	if r == nil || ck.unhealed > 0 || n.rep.Log.Scrubbed().Passes < r.passes {
 		return
 	}
 	c := n.config()
 	c.FS = n.fs.Clone()
 	if _, err := replica.Open(c); err == nil {
-		n.damaged, n.rotten, n.repairedAt = false, nil, n.w.now
+		n.damage.present, n.damage.rotten, n.damage.repairedAt = false, nil, n.w.now
 		n.w.count.add("disks healed by a scrub")
 		n.w.trace.line(n.w.now, eventFault, uint8(n.id), "its disk is sound again")
 		return
 	} else if r.failures++; r.failures > scrubFailuresMax {
 		n.w.unsafe("S1 scrubbing heals the disk", uint8(n.id), "the member reports all damage as repaired, but could not start from this disk: %v", err)
 	}
-	n.awaitPass()
+	n.damage.awaitPass()
 }
 
 // scrubFailuresMax is the number of failed trial starts that checkScrubbed tolerates after a member has reported its
@@ -360,12 +328,12 @@ const setAsideDir = dataDir + "/set-aside"
 // checkKept checks that a disk operation does not change, replace or remove a file in the set-aside
 // directory, where a member that rejoins the cluster keeps its old data. Such a file may hold the last
 // copy of a write (property H1).
-func (n *Node) checkKept(op disk.Op) {
+func (ck *nodeChecker) checkKept(op disk.Op) {
 	if op.Kind == disk.OpRename && strings.HasPrefix(op.NewName, setAsideDir) {
 		op.Name = op.NewName
 	}
-	if len(n.setAside) > 0 && op.Kind.Changes() && op.Kind != disk.OpSync && slices.Contains(n.setAside, op.Name) {
-		n.w.unsafe(checkLastCopy, uint8(n.id), "%v changes a file that was set aside", op)
+	if len(ck.setAside) > 0 && op.Kind.Changes() && op.Kind != disk.OpSync && slices.Contains(ck.setAside, op.Name) {
+		ck.n.w.unsafe(checkLastCopy, uint8(ck.n.id), "%v changes a file that was set aside", op)
 	}
 }
 
@@ -384,23 +352,25 @@ func dataFiles(fs *disk.Mem, dir string) (files []string) {
 
 // noteFiles records the durable data files of a member that can't start and is waiting for a repair or
 // for readmission to the cluster (see checkSetAside).
-func (n *Node) noteFiles() {
+func (ck *nodeChecker) noteFiles() {
+	n := ck.n
 	n.fs.SetInjector(nil) // don't inject faults into the check's own operations
 	defer n.attachInjector()
 	volatile := n.fs.Volatile()
-	n.waitedWith = slices.DeleteFunc(dataFiles(n.fs, dataDir), func(file string) bool { return slices.Contains(volatile, path.Join(dataDir, file)) })
+	ck.waitedWith = slices.DeleteFunc(dataFiles(n.fs, dataDir), func(file string) bool { return slices.Contains(volatile, path.Join(dataDir, file)) })
 }
 
 // checkSetAside checks that a member that has rejoined with an empty log has destroyed no data (property
 // H1): every data file that it held while it waited to rejoin must have been moved to the set-aside
 // directory. The member can't know which file has the last copy of a write.
-func (n *Node) checkSetAside(held []string) {
+func (ck *nodeChecker) checkSetAside(held []string) {
+	n := ck.n
 	fs := n.fs.Clone()
 	dirs, _ := fs.List(setAsideDir) // missing if the disk was empty
 	for _, dir := range dirs {
 		for _, file := range dataFiles(fs, path.Join(setAsideDir, dir)) {
-			if name := path.Join(setAsideDir, dir, file); !slices.Contains(n.setAside, name) {
-				n.setAside = append(n.setAside, name)
+			if name := path.Join(setAsideDir, dir, file); !slices.Contains(ck.setAside, name) {
+				ck.setAside = append(ck.setAside, name)
 				held = slices.DeleteFunc(held, func(h string) bool { return h == file })
 				n.w.count.add("files set aside")
 			}
@@ -413,13 +383,14 @@ func (n *Node) checkSetAside(held []string) {
 
 // checkRewritten checks a log after a repair or --force-new-cluster has rewritten it. The log must still have
 // its term, its vote and all its committed entries (properties S1 and H1).
-func (n *Node) checkRewritten(found raft.Status) {
-	if !n.shadow.keeps(found) {
-		n.w.unsafe("S1 recovery finds what was synced", uint8(n.id), "recovered term %d vote %v, but the durable state was %s", found.Term, found.Vote, n.shadow.text())
+func (ck *nodeChecker) checkRewritten(found raft.Status) {
+	n := ck.n
+	if !ck.shadow.keeps(found) {
+		n.w.unsafe("S1 recovery finds what was synced", uint8(n.id), "recovered term %d vote %v, but the durable state was %s", found.Term, found.Vote, ck.shadow.text())
 	}
 	for i := range n.w.oracle.log {
 		id := raft.EntryID{Index: raft.Index(i + 1), Term: n.w.oracle.log[i].term}
-		if id.Index >= found.First && n.shadow.holds(id) && !holdsEntry(raftOf(n.rep), id) {
+		if id.Index >= found.First && ck.shadow.holds(id) && !holdsEntry(raftOf(n.rep), id) {
 			n.w.unsafe(checkLastCopy, uint8(n.id), "n%d dropped the committed entry %v during its start", n.id, id)
 		}
 	}
@@ -429,11 +400,12 @@ func (n *Node) checkRewritten(found raft.Status) {
 // one history, because the simulator ends a run in which histories unavoidably diverge. A member may therefore
 // refuse only a removed peer or a replaced disk. The exception is after an operator has forced a new cluster:
 // any refusal is allowed if either member's disk predates that cluster.
-func (n *Node) checkRefusal(peer *Node, refusal *transport.Refusal) {
+func (ck *nodeChecker) checkRefusal(peer *Node, refusal *transport.Refusal) {
+	n := ck.n
 	switch {
 	case refusal.Code == transport.RefusedRemoved:
 		n.w.count.add("removed members refused")
-	case (len(peer.disks.lost) > 0 || peer.readmittedMeanwhile()) && refusal.Code == transport.RefusedIncarnation:
+	case (len(peer.checker.disks.lost) > 0 || peer.checker.readmittedMeanwhile()) && refusal.Code == transport.RefusedIncarnation:
 		n.w.count.add("replaced disks refused")
 	case n.predatesForce() || peer.predatesForce():
 	default:
@@ -443,14 +415,16 @@ func (n *Node) checkRefusal(peer *Node, refusal *transport.Refusal) {
 
 // readmittedMeanwhile reports whether the member has restarted on its old disk, although the cluster expects a new
 // disk. This happens if the member asked to rejoin while the old disk was temporarily unreadable.
-func (n *Node) readmittedMeanwhile() bool {
+func (ck *nodeChecker) readmittedMeanwhile() bool {
+	n := ck.n
 	bound, _ := n.w.oracle.config.Find(n.id)
-	return n.waitedUnreadable && bound.Learner() && bound.Incarnation != 0 && bound.Incarnation != n.incarnation
+	return ck.waitedUnreadable && bound.Learner() && bound.Incarnation != 0 && bound.Incarnation != n.incarnation
 }
 
 // checkConflict checks that no member halts because a leader's log contradicts its committed entries
 // (property H2, one history per cluster).
-func (n *Node) checkConflict(ev *raft.Event) {
+func (ck *nodeChecker) checkConflict(ev *raft.Event) {
+	n := ck.n
 	if ev.Kind == raft.EventConflict {
 		n.w.unsafe(checkOneHistory, uint8(n.id), "n%d halts: %v", n.id, ev)
 	}

@@ -61,23 +61,23 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 			n := w.nodes[0]
 			w.elected.began(n, []raft.Event{{Kind: raft.EventBecamePreCandidate, Term: w.elected.opened + 1}}, w.elected.opened+1)
 		}},
-		"a candidate that doesn't listen": {"V1", func(w *World) { w.nodes[0].checkFollowsLeader(9, raft.Candidate, 9) }},
+		"a candidate that doesn't listen": {"V1", func(w *World) { w.nodes[0].checker.checkFollowsLeader(9, raft.Candidate, 9) }},
 		"a leader that isn't a member": {"R9", func(w *World) {
 			n := w.leader()
 			n.id, n.last.role = 9, raft.Follower
-			n.checkLeads(raft.Leader, raftOf(n.rep).Commit())
+			n.checker.checkLeads(raft.Leader, raftOf(n.rep).Commit())
 		}},
 		"a voter that has nothing": {"R9", func(w *World) {
 			n := w.leader()
 			learner := w.addNode(raft.Configuration{})
 			n.config0.Members = append(n.config0.Members, raft.Member{ID: learner.id})
-			n.checkPromoted(&raft.Configuration{Members: []raft.Member{{ID: learner.id, Voter: true}}})
+			n.checker.checkPromoted(&raft.Configuration{Members: []raft.Member{{ID: learner.id, Voter: true}}})
 		}},
 		"an acknowledgement of an entry that is to be overwritten": {"R7", func(w *World) {
 			n := w.leader()
-			m := raft.Message{Type: raft.AppendEntriesReply, From: n.id, To: 2, Incarnation: 1, Term: n.shadow.hard.Term, Match: n.shadow.last()}
-			n.shadow.log[len(n.shadow.log)-1].term--
-			n.checkPromise(2, frame(m))
+			m := raft.Message{Type: raft.AppendEntriesReply, From: n.id, To: 2, Incarnation: 1, Term: n.checker.shadow.hard.Term, Match: n.checker.shadow.last()}
+			n.checker.shadow.log[len(n.checker.shadow.log)-1].term--
+			n.checker.checkPromise(2, frame(m))
 		}},
 		"a write under a lock that was lost": {"K1", func(w *World) {
 			b, c := &w.load.locks, w.load.clients[0]
@@ -95,7 +95,7 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 			n := w.leader()
 			at := raftOf(n.rep).ConfigAt().Index + 1
 			w.oracle.configs = append(w.oracle.configs, committedConfig{index: at})
-			n.checkConfigured(at)
+			n.checker.checkConfigured(at)
 		}},
 		"a joiner that is kept waiting": {"V1", func(w *World) {
 			n := w.leader()
@@ -103,15 +103,15 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 			s.Config.Config.Members = append(s.Config.Config.Members, raft.Member{ID: 4, Joining: true, Incarnation: 1})
 			s.Progress = append(s.Progress, raft.Progress{ID: 4, Match: s.Persisted, RecentActive: true})
 			for range joinerTicks + 3 {
-				n.ticks[replica.ToCore]++
-				n.checkReadyJoiners(&s, true)
+				n.checker.ticks[replica.ToCore]++
+				n.checker.checkReadyJoiners(&s, true)
 			}
 		}},
 		"a change that was answered and not made": {"R9", func(w *World) {
-			w.leader().checkChanged(&raft.ConfigChange{Remove: []raft.NodeID{1}}, 0)
+			w.leader().checker.checkChanged(&raft.ConfigChange{Remove: []raft.NodeID{1}}, 0)
 		}},
 		"a new address that was answered and not listed": {"R9", func(w *World) {
-			w.leader().checkAsked(&replica.MemberChange{Op: replica.UpdateMember, ID: 1, URLs: []string{"http://elsewhere:2380"}}, 0)
+			w.leader().checker.checkAsked(&replica.MemberChange{Op: replica.UpdateMember, ID: 1, URLs: []string{"http://elsewhere:2380"}}, 0)
 		}},
 		"a voter that nobody can rely on": {"V6", func(w *World) {
 			n := w.leader()
@@ -123,7 +123,7 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		}},
 		"a lease that takes too much along": {"L3", func(w *World) {
 			e := ending{revision: stateOf(w.leader().rep).Revision(), keys: []string{"a", "b", "c", "d", "e", "f", "g"}}
-			w.leader().checkEnding(1, &e)
+			w.leader().checker.checkEnding(1, &e)
 		}},
 		"a lease that ends late": {"L2", func(w *World) {
 			w.phase = PhaseConverge
@@ -147,19 +147,19 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		"an answer that counts in a later term": {"R7", func(w *World) {
 			n := w.leader()
 			for _, o := range w.nodes {
-				o.answered[n.id].term--
+				o.checker.answered[n.id].term--
 			}
-			n.checkAnswers(raftOf(n.rep).Term())
+			n.checker.checkAnswers(raftOf(n.rep).Term())
 		}},
 		"a candidate without pre-votes": {"V3", func(w *World) {
-			w.nodes[0].checkPreVotes([]raft.Event{{Kind: raft.EventBecameCandidate, Reason: raft.ReasonPreVoteWon, Term: 99}})
+			w.nodes[0].checker.checkPreVotes([]raft.Event{{Kind: raft.EventBecameCandidate, Reason: raft.ReasonPreVoteWon, Term: 99}})
 		}},
 		"a queue that grows": {"V4", func(w *World) {
 			core := &w.leader().actors[replica.ToCore]
 			for range 200 {
 				core.queue = append(core.queue, replica.JobDoneEvent{})
 			}
-			w.leader().checkQueue(core)
+			w.leader().checker.checkQueue(core)
 		}},
 		"events for a watcher without room": {"V4", func(w *World) {
 			s := &watchStream{w: w, node: w.leader(), room: 1}
@@ -187,7 +187,7 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 			for i := range w.oracle.model.Changes {
 				w.oracle.model.Changes[i].CreateRevision++
 			}
-			w.leader().checkHashKV(stateOf(w.leader().rep).View())
+			w.leader().checker.checkHashKV(stateOf(w.leader().rep).View())
 		}},
 		"two votes": {"R2", func(w *World) {
 			w.elected.voted(w.nodes[0], raft.HardState{Term: 99, Vote: 1})
@@ -195,21 +195,21 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		}},
 		"a term that is not durable": {"R2", func(w *World) {
 			n := w.nodes[0]
-			n.checkPromise(2, frame(raft.Message{Type: raft.HeartbeatReply, From: 1, To: 2, Incarnation: 1, Term: n.shadow.hard.Term + 1}))
+			n.checker.checkPromise(2, frame(raft.Message{Type: raft.HeartbeatReply, From: 1, To: 2, Incarnation: 1, Term: n.checker.shadow.hard.Term + 1}))
 		}},
 		"an acknowledgement that is not durable": {"R7", func(w *World) {
 			n := w.nodes[0]
-			n.checkPromise(2, frame(raft.Message{Type: raft.AppendEntriesReply, From: 1, To: 2, Incarnation: 1, Term: n.shadow.hard.Term, Match: n.shadow.last() + 1}))
+			n.checker.checkPromise(2, frame(raft.Message{Type: raft.AppendEntriesReply, From: 1, To: 2, Incarnation: 1, Term: n.checker.shadow.hard.Term, Match: n.checker.shadow.last() + 1}))
 		}},
 		"a leader that truncates": {"R3", func(w *World) {
 			n := w.leader()
-			n.checkWrites([]*raft.Persist{{HardState: raft.HardState{Term: n.last.term}, Truncate: 2}})
+			n.checker.checkWrites([]*raft.Persist{{HardState: raft.HardState{Term: n.last.term}, Truncate: 2}})
 		}},
 		"two entries of one identity": {"R4", func(w *World) {
 			for _, data := range []string{"a", "b"} {
 				e := raft.Entry{Index: 1, Term: 99, Type: raft.EntryCommand, Data: []byte(data)}
 				e.CRC = raft.EntryCRC(e)
-				w.nodes[0].checkMatching(&e, 0, true)
+				w.nodes[0].checker.checkMatching(&e, 0, true)
 			}
 		}},
 		"a leader without a committed entry": {"R5", func(w *World) {
@@ -224,7 +224,7 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		}},
 		"a commit index that falls": {"R8", func(w *World) {
 			n := w.leader()
-			n.checkMonotonic(n.last.term, n.last.commit-1)
+			n.checker.checkMonotonic(n.last.term, n.last.commit-1)
 		}},
 		"voters that change at once": {"R9", func(w *World) {
 			next := raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}}}
@@ -236,23 +236,23 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		}},
 		"a request that is never answered": {"R11", func(w *World) {
 			n := w.leader()
-			n.expectAnswer(&op{node: n, body: &mvcc.PutRequest{Key: []byte("k")}})
-			for i := range n.ticks {
-				n.ticks[i] += 1 << 20
+			n.checker.expectAnswer(&op{node: n, body: &mvcc.PutRequest{Key: []byte("k")}})
+			for i := range n.checker.ticks {
+				n.checker.ticks[i] += 1 << 20
 			}
-			n.checkAnswered()
+			n.checker.checkAnswered()
 		}},
 		"another state at the same index": {"M1", func(w *World) {
 			n := w.leader()
 			index := stateOf(n.rep).AppliedIndex()
 			w.oracle.log[index-1].hashed, w.oracle.log[index-1].hash = true, 1
-			n.checkApplied(stateOf(n.rep))
+			n.checker.checkApplied(stateOf(n.rep))
 		}},
 		"another value at a revision": {"M2", func(w *World) {
 			for i := range w.oracle.model.Changes {
 				w.oracle.model.Changes[i].Value = []byte("something else")
 			}
-			w.leader().checkModel(stateOf(w.leader().rep).View())
+			w.leader().checker.checkModel(stateOf(w.leader().rep).View())
 		}},
 		"a stale read": {"C1", func(w *World) {
 			o := &op{node: w.nodes[0], query: &mvcc.RangeRequest{Key: []byte("k")}, floor: 1 << 40}
@@ -285,29 +285,29 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		}},
 		"a rotten snapshot offered again": {"V1", func(w *World) {
 			n, last := w.leader(), raft.EntryID{Index: 7, Term: 1}
-			n.noteUnread([]replica.Event{replica.SnapshotSentEvent{To: 2, Last: last, Unreadable: true}})
-			n.checkOffers([]replica.SnapshotOrder{{To: 2, Last: last}})
+			n.checker.noteUnread([]replica.Event{replica.SnapshotSentEvent{To: 2, Last: last, Unreadable: true}})
+			n.checker.checkOffers([]replica.SnapshotOrder{{To: 2, Last: last}})
 		}},
 		"a member that goes on after it heard that it has lost state": {"S1", func(w *World) {
 			told := []raft.Event{{Kind: raft.EventDisowned, Peer: 2}}
-			w.nodes[0].checkDisowned(told)
-			w.nodes[0].checkDisowned(told)
+			w.nodes[0].checker.checkDisowned(told)
+			w.nodes[0].checker.checkDisowned(told)
 		}},
-		"a version of super that the power has taken": {"S1", func(w *World) { w.nodes[0].checkSuper(1 << 40) }},
+		"a version of super that the power has taken": {"S1", func(w *World) { w.nodes[0].checker.checkSuper(1 << 40) }},
 		"a write that is called durable and was not synced": {"R7", func(w *World) {
 			n := w.nodes[0]
 			n.disk.written = []string{"data/unsynced.wal"}
 			if _, err := n.fs.Create("data/unsynced.wal"); err != nil {
 				t.Fatal(err)
 			}
-			n.checkSynced(7)
+			n.checker.checkSynced(7)
 		}},
 		"a process that stops without a cause": {"S1", func(w *World) {
 			w.nodes[0].stopAfterError(disk.ErrIO)
 		}},
 		"a vote that recovery has lost": {"S1", func(w *World) {
 			n := w.leader()
-			n.shadow.hard.Vote++
+			n.checker.shadow.hard.Vote++
 			n.kill()
 			n.start()
 		}},

@@ -253,7 +253,7 @@ func (c *client) arrive(o *op) {
 	o.caller = n.caller(c.user)
 	r := &replica.Request{Done: func(rep replica.Reply) { c.replied(o, rep) }, Lease: o.lease, Caller: o.caller, Flow: c.flowAt(n)}
 	o.request = r
-	n.expectAnswer(o)
+	n.checker.expectAnswer(o)
 	switch {
 	case o.write():
 		r.Kind, r.Body = replica.Write, state.AppendBody(nil, o.body)
@@ -283,9 +283,9 @@ func (c *client) replied(o *op, rep replica.Reply) {
 	}
 	o.serverAnswer, o.err = classify(rep.Err), rep.Err
 	if o.kind == opKeepAlive && !o.clearing {
-		n.checkRenewalRefusal(o)
+		n.checker.checkRenewalRefusal(o)
 	}
-	if n.memory == memorySpoilt {
+	if n.damage.memory == memorySpoilt {
 		return // a corrupt member's responses are discarded
 	}
 	if rep.View != nil && o.query != nil {

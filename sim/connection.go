@@ -55,8 +55,8 @@ func (n *Node) dial(peer *Node) {
 
 // handshake returns only the peer's refusal: the dialler's own is no verdict on the dialler.
 func (n *Node) handshake(peer *Node) (accepted bool, refusal *transport.Refusal) {
-	n.met(peer)
-	peer.met(n)
+	n.checker.met(peer)
+	peer.checker.met(n)
 	ours, theirs := n.hello(peer), peer.hello(n)
 	if refusal := peer.vet(theirs, ours); refusal != nil {
 		return false, refusal
@@ -93,7 +93,7 @@ func (n *Node) vet(own, peer transport.Hello) *transport.Refusal {
 	}
 	if refusal != nil {
 		n.w.trace.line(n.w.now, eventFrame, uint8(n.id), "refuses n%d: %s", peer.From, refusal.Reason)
-		n.checkRefusal(n.w.node(peer.From), refusal)
+		n.checker.checkRefusal(n.w.node(peer.From), refusal)
 	}
 	return refusal
 }

@@ -150,10 +150,10 @@ var marks = []string{
 
 // noteArrivals counts received snapshots by their position relative to the member's log. The position determines
 // whether the member ignores the snapshot, keeps the entries after it, or replaces the log.
-func (n *Node) noteArrivals(before *raft.Checkpoint, batch []replica.Event) {
+func (ck *nodeChecker) noteArrivals(before *raft.Checkpoint, batch []replica.Event) {
 	for _, ev := range batch {
 		if ev, ok := ev.(replica.SnapshotArrivedEvent); ok && ev.Term == before.Term {
-			n.w.count.add(arrivalOf(before, ev.Meta.Last, raftOf(n.rep)))
+			ck.n.w.count.add(arrivalOf(before, ev.Meta.Last, raftOf(ck.n.rep)))
 		}
 	}
 }
@@ -182,10 +182,11 @@ const (
 
 // countVoidEnds counts the turns in which a stale leader tries to expire leases. Property L1 checks that no lease
 // expires early as a result.
-func (n *Node) countVoidEnds() {
+func (ck *nodeChecker) countVoidEnds() {
+	n := ck.n
 	ended := n.rep.Apply.ExpiredLeases()
-	if ended > n.ended && n.last.term < n.w.elected.newest {
+	if ended > ck.ended && n.last.term < n.w.elected.newest {
 		n.w.count.add("lease ends wanted by a former leader")
 	}
-	n.ended = ended
+	ck.ended = ended
 }

@@ -21,21 +21,21 @@ const snapDir = dataDir + "/snap"
 
 // spots lists the spots of a class on a member's disk, oldest first. It omits WAL batches that no later write proves
 // durable, because recovery can't distinguish their loss from a torn write (docs/reference/log-format.md, recovery step 6).
-func (n *Node) spots(class string) []spot {
+func (dm *nodeDamage) spots(class string) []spot {
 	switch class {
 	case "super":
-		return n.superSpots()
+		return dm.superSpots()
 	case "segment", "header", "table", "payload", "trailer", "mark", "open":
-		return n.logSpots(class)
+		return dm.logSpots(class)
 	default:
-		return n.snapshotSpots(class)
+		return dm.snapshotSpots(class)
 	}
 }
 
 // superSpots returns the four blocks of the superblock file.
-func (n *Node) superSpots() []spot {
+func (dm *nodeDamage) superSpots() []spot {
 	name := path.Join(dataDir, "super")
-	size, _ := n.fs.SizeOf(name) // 0 if the file is missing
+	size, _ := dm.n.fs.SizeOf(name) // 0 if the file is missing
 	var list []spot
 	for off := int64(0); off < size; off += 4096 {
 		list = append(list, spot{name, off, min(4096, size-off)})
@@ -55,8 +55,8 @@ func (n *Node) proven() (*disk.Mem, wal.Report, bool) {
 
 // batches lists the batches that are proven durable and have a spot of the class, oldest first. It also returns the
 // log's first index.
-func (n *Node) batches(class string) (list []wal.BatchRow, first raft.Index) {
-	fs, report, ok := n.proven()
+func (dm *nodeDamage) batches(class string) (list []wal.BatchRow, first raft.Index) {
+	fs, report, ok := dm.n.proven()
 	if !ok {
 		return nil, 0
 	}
@@ -73,8 +73,8 @@ func (n *Node) batches(class string) (list []wal.BatchRow, first raft.Index) {
 	return list, report.First.Index
 }
 
-func (n *Node) logSpots(class string) (list []spot) {
-	batches, _ := n.batches(class)
+func (dm *nodeDamage) logSpots(class string) (list []spot) {
+	batches, _ := dm.batches(class)
 	for i := range batches {
 		s, _ := batchSpot(class, &batches[i])
 		list = append(list, s)
@@ -108,7 +108,8 @@ func batchSpot(class string, r *wal.BatchRow) (spot, bool) {
 func segmentFile(seq uint64) string { return path.Join(dataDir, fmt.Sprintf("%016x.wal", seq)) }
 
 // snapshotSpots returns spots in the newest snapshot, or for the class "temp" in an unfinished file.
-func (n *Node) snapshotSpots(class string) []spot {
+func (dm *nodeDamage) snapshotSpots(class string) []spot {
+	n := dm.n
 	name := n.newestSnapshot()
 	if class == "temp" {
 		name = n.unfinished()

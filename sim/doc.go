@@ -25,6 +25,7 @@
 //	core       run.go, world.go, plan.go          a run, its events and phases, its settings
 //	           trace.go, counters.go              the trace and its hash, coverage
 //	machines   node.go, actor.go, start.go        a machine, its actors, process startup
+//	           node_damage.go, node_checker.go    its injected damage, the memory of its checks
 //	           disk.go, thread.go                 disk errors, blocking syncs
 //	           network.go, connection.go          frames and links, handshakes
 //	           relay.go, snapshot_stream.go       the server's connections, snapshot transfers

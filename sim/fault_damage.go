@@ -22,7 +22,7 @@ func (f *faultPlanner) damageTarget() *Node {
 }
 
 func (f *faultPlanner) mayDamage(n *Node) bool {
-	return !n.damaged && !n.broken && !n.removed && n.life > 0 && (f.w.plan.BeyondBudget || f.withinBudget(n))
+	return !n.damage.present && !n.broken && !n.removed && n.life > 0 && (f.w.plan.BeyondBudget || f.withinBudget(n))
 }
 
 // withinBudget reports whether the cluster can tolerate damage to the voter n. It is false while a membership change
@@ -66,7 +66,7 @@ func (f *faultPlanner) countVoters(c raft.Configuration) (voters, damaged int) {
 			continue
 		}
 		voters++
-		if n := f.w.node(m.ID); n.damaged || n.broken {
+		if n := f.w.node(m.ID); n.damage.present || n.broken {
 			damaged++
 		}
 	}
@@ -95,7 +95,7 @@ func (f *faultPlanner) changeWithinBudget(a Action) bool {
 			continue
 		}
 		voters++
-		if n := f.w.node(m.ID); n.damaged || n.broken {
+		if n := f.w.node(m.ID); n.damage.present || n.broken {
 			damaged++
 		}
 	}
@@ -131,8 +131,8 @@ func (f *faultPlanner) coldRot() bool {
 		Verb: "rot", Who: byID(n.id), Word: pick(f.d, "header", "table", "payload", "trailer", "segment", "snapheader", "snapbody", "snapfooter"),
 		How: pick(f.d, "bit", "zeros", "garbage", "block"),
 	}
-	cold := n.cold()
-	spots := slices.DeleteFunc(n.spots(a.Word), func(s spot) bool { return !cold(s.file) }) // the result is a prefix, so its indexes stay valid
+	cold := n.damage.cold()
+	spots := slices.DeleteFunc(n.damage.spots(a.Word), func(s spot) bool { return !cold(s.file) }) // the result is a prefix, so its indexes stay valid
 	if len(spots) == 0 {
 		return false
 	}
@@ -241,7 +241,7 @@ func (f *faultPlanner) crashSoon(n *Node) {
 	}
 	a := Action{Verb: pick(f.d, "kill", "crash"), Who: byID(n.id), For: f.outage()}
 	f.w.strikeAfter(f.d.Between(0, 5*millisecond), func() {
-		if f.running && n.up && n.damaged {
+		if f.running && n.up && n.damage.present {
 			f.w.perform(a)
 		}
 	})
@@ -249,7 +249,7 @@ func (f *faultPlanner) crashSoon(n *Node) {
 
 // newest draws the index of one of the last spots of a class, which the superblock doesn't cover yet.
 func (f *faultPlanner) newest(n *Node, class string) int64 {
-	spots := len(n.spots(class))
+	spots := len(n.damage.spots(class))
 	return max(0, int64(spots)-1-f.d.Int64N(3))
 }
 
@@ -293,15 +293,15 @@ func (f *faultPlanner) loseMark(n *Node) {
 	alone := Action{Verb: "isolate", Who: byID(n.id), For: f.d.Between(1200*millisecond, 2*second)}
 	lose := Action{Verb: "losewrite", Who: byID(n.id), Disk: DiskErrors{Part: ".wal"}}
 	crash := Action{Verb: "crash", Who: byID(n.id), Word: "sync", Count: 3, For: f.outage()}
-	last := n.shadow.last()
-	f.strikeWhen(500, func() bool { return n.shadow.last() > last }, func() {
+	last := n.checker.shadow.last()
+	f.strikeWhen(500, func() bool { return n.checker.shadow.last() > last }, func() {
 		f.w.perform(alone)
 		f.loseAndCrash(n, lose, crash)
 	})
 }
 
 func (f *faultPlanner) loseAndCrash(n *Node, lose, crash Action) {
-	if n.up && !n.armed() && !n.damaged && (f.w.plan.BeyondBudget || f.withinBudget(n)) && f.w.perform(lose) {
+	if n.up && !n.armed() && !n.damage.present && (f.w.plan.BeyondBudget || f.withinBudget(n)) && f.w.perform(lose) {
 		f.w.perform(crash)
 	}
 }
@@ -352,7 +352,7 @@ func (f *faultPlanner) scatteredDamage() bool {
 	batches := make([][]run, len(voters))
 	for i, n := range voters {
 		var first raft.Index
-		batches[i], first = n.payloads()
+		batches[i], first = n.damage.payloads()
 		from = max(from, first)
 	}
 	var taken []run
@@ -381,7 +381,7 @@ func (f *faultPlanner) soundVoters() (voters []*Node) {
 	}
 	for _, m := range f.w.oracle.config.Members {
 		n := f.w.node(m.ID)
-		if n.damaged || n.outForGood() || !n.up || n.armed() || len(n.disk.troubles) > 0 {
+		if n.damage.present || n.outForGood() || !n.up || n.armed() || len(n.disk.troubles) > 0 {
 			return nil
 		}
 		if m.Voter {
@@ -392,8 +392,8 @@ func (f *faultPlanner) soundVoters() (voters []*Node) {
 }
 
 // payloads returns the range of entries for each of spots("payload"), and the log's first index.
-func (n *Node) payloads() (list []run, first raft.Index) {
-	batches, first := n.batches("payload")
+func (dm *nodeDamage) payloads() (list []run, first raft.Index) {
+	batches, first := dm.batches("payload")
 	for _, r := range batches {
 		list = append(list, run{r.Entries[0].ID.Index, r.Entries[len(r.Entries)-1].ID.Index})
 	}
@@ -406,5 +406,5 @@ func (w *World) heldByAll(members []*Node, i raft.Index) bool {
 		return false
 	}
 	id := raft.EntryID{Index: i, Term: w.oracle.log[i-1].term}
-	return !slices.ContainsFunc(members, func(n *Node) bool { return !n.shadow.holds(id) })
+	return !slices.ContainsFunc(members, func(n *Node) bool { return !n.checker.shadow.holds(id) })
 }

@@ -270,7 +270,7 @@ func (f *faultPlanner) breakOff(l, m *Node, timeout int64) {
 			return
 		}
 		f.w.perform(Action{Verb: "loss", Links: []Link{{byID(l.id), byID(m.id)}}, Count: 100, For: timeout / 2})
-		f.strikeWhen(int(timeout/millisecond), func() bool { return l.hasLetGo(m) && m.endsWithin(l.cutFor) }, func() {
+		f.strikeWhen(int(timeout/millisecond), func() bool { return l.hasLetGo(m) && m.endsWithin(l.checker.cutFor) }, func() {
 			f.w.perform(Action{Verb: "hint", Who: byID(l.id), Peer: byID(m.id), Word: "unreachable"})
 		})
 	})

@@ -26,7 +26,7 @@ func (f *faultPlanner) redundantSnapshot() bool {
 	acknowledged := endOf(raftOf(leader.rep)).Index
 	w.perform(mute)
 	w.perform(burst)
-	f.strikeWhen(int(mute.For/millisecond), func() bool { return leader.cutFor.Index > acknowledged }, func() {
+	f.strikeWhen(int(mute.For/millisecond), func() bool { return leader.checker.cutFor.Index > acknowledged }, func() {
 		// The second burst commits only after the leader has stopped its pipeline to the follower.
 		w.perform(Action{Verb: "slow", Links: f.linksTo(leader), Micros: span, For: 2 * span})
 		w.perform(mute)
@@ -91,7 +91,7 @@ func (f *faultPlanner) rotBatch(n *Node, suits func(*wal.BatchRow) bool) bool {
 	}
 	class := pick(f.d, "payload", "table", "header")
 	how := pick(f.d, "bit", "garbage", "block")
-	batches, _ := n.batches(class)
+	batches, _ := n.damage.batches(class)
 	for _, i := range f.d.Perm(len(batches)) {
 		if suits(&batches[i]) && f.w.perform(Action{Verb: "rot", Who: byID(n.id), Word: class, How: how, Count: int64(i)}) {
 			f.w.perform(Action{Verb: "kill", Who: byID(n.id), For: f.d.Between(millisecond, 200*millisecond)})

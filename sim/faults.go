@@ -276,7 +276,7 @@ func (f *faultPlanner) breakMinority() {
 	voters, damaged := f.countVoters(f.w.oracle.config)
 	spare := (voters-1)/2 - damaged
 	for _, m := range f.w.oracle.config.Members {
-		if n := f.w.node(m.ID); spare <= 0 || !m.Voter || n.damaged || n.broken || !f.d.Percent(60) {
+		if n := f.w.node(m.ID); spare <= 0 || !m.Voter || n.damage.present || n.broken || !f.d.Percent(60) {
 			continue
 		}
 		spare--

@@ -263,7 +263,7 @@ func (l *Look) same(b *Look) bool {
 
 // corrupting marks the entries of a batch that is about to be damaged on a member's disk.
 func (c *camera) corrupting(n *Node, batch int) {
-	if list, _ := n.payloads(); batch < len(list) {
+	if list, _ := n.damage.payloads(); batch < len(list) {
 		for i := list[batch].first; i <= list[batch].last; i++ {
 			c.rotten[n.id] = append(slices.Clone(c.rotten[n.id]), uint64(i))
 		}
@@ -302,7 +302,7 @@ func (n *Node) film(f *filmed) {
 	if !n.up || n.rep == nil {
 		v := n.logView()
 		*f = filmed{terms: v.Terms, look: Look{
-			Node: v.Node, Up: v.Up, Term: v.Term, Vote: uint8(n.shadow.hard.Vote), First: max(v.First, 1), Durable: uint64(n.shadow.last()),
+			Node: v.Node, Up: v.Up, Term: v.Term, Vote: uint8(n.checker.shadow.hard.Vote), First: max(v.First, 1), Durable: uint64(n.checker.shadow.last()),
 			Standing: n.standing(nil, nil),
 		}}
 		return
@@ -321,8 +321,8 @@ func (n *Node) film(f *filmed) {
 		}
 	}
 	// Raft's status omits the writes that wait for a sync.
-	writing := n.shadow.last()
-	for _, p := range n.shadow.inflight {
+	writing := n.checker.shadow.last()
+	for _, p := range n.checker.shadow.inflight {
 		if len(p.Entries) > 0 {
 			writing = p.Entries[len(p.Entries)-1].Index
 		}

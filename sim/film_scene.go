@@ -105,7 +105,7 @@ func (n *Node) standing(status *raft.Status, progress []FilmedProgress) Standing
 // awaits returns the reason for which a recovering member waits. A member on a replaced disk reports no reason while it
 // checks whether its cluster is running.
 func (n *Node) awaits() reason.Code {
-	if code := n.host.Condition.Code; code != "" || !n.damaged || n.shadow.last() > 0 {
+	if code := n.host.Condition.Code; code != "" || !n.damage.present || n.checker.shadow.last() > 0 {
 		return code
 	}
 	return reason.Starting

@@ -33,35 +33,35 @@ type diskHistory struct {
 }
 
 // loseDisk records the current disk as lost. The caller sets the new shadow.
-func (n *Node) loseDisk() {
-	n.disks.lost = append(n.disks.lost, lostDisk{n.shadow.clone(), n.incarnation})
-	n.disks.changedAt = n.w.now
+func (ck *nodeChecker) loseDisk() {
+	ck.disks.lost = append(ck.disks.lost, lostDisk{ck.shadow.clone(), ck.n.incarnation})
+	ck.disks.changedAt = ck.n.w.now
 }
 
 // forgotten returns the lost disks whose votes and acknowledgements the cluster still relies on.
-func (n *Node) forgotten() []lostDisk { return n.disks.lost[n.disks.released:] }
+func (ck *nodeChecker) forgotten() []lostDisk { return ck.disks.lost[ck.disks.released:] }
 
-func (n *Node) forgetful() bool { return len(n.forgotten()) > 0 }
+func (ck *nodeChecker) forgetful() bool { return len(ck.forgotten()) > 0 }
 
 // heldDurably reports whether an entry is or was durable on one of the member's disks that the configuration c
 // accepts.
-func (n *Node) heldDurably(c *raft.Configuration, id raft.EntryID) bool {
-	for disk := range len(n.disks.lost) {
-		if n.disks.lost[disk].holds(id) && n.accepted(c, disk) {
+func (ck *nodeChecker) heldDurably(c *raft.Configuration, id raft.EntryID) bool {
+	for disk := range len(ck.disks.lost) {
+		if ck.disks.lost[disk].holds(id) && ck.accepted(c, disk) {
 			return true
 		}
 	}
-	return n.shadow.holds(id) && n.accepted(c, len(n.disks.lost))
+	return ck.shadow.holds(id) && ck.accepted(c, len(ck.disks.lost))
 }
 
 // accepted reports whether the configuration c accepts the member's disk with the given number: c lists either that
 // disk's incarnation for the member, or no incarnation.
-func (n *Node) accepted(c *raft.Configuration, disk int) bool {
-	incarnation := n.incarnation
-	if disk < len(n.disks.lost) {
-		incarnation = n.disks.lost[disk].incarnation
+func (ck *nodeChecker) accepted(c *raft.Configuration, disk int) bool {
+	incarnation := ck.n.incarnation
+	if disk < len(ck.disks.lost) {
+		incarnation = ck.disks.lost[disk].incarnation
 	}
-	m, _ := c.Find(n.id)
+	m, _ := c.Find(ck.n.id)
 	return m.Incarnation == 0 || m.Incarnation == incarnation
 }
 
@@ -77,17 +77,17 @@ type witness struct {
 //
 // A member with an empty log may disregard a lost disk's entries only as far as no listed member still knows them to
 // be committed. Otherwise a cluster whose disks were all wiped, one after another, would wait forever.
-func (n *Node) met(peer *Node) {
-	disk := len(peer.disks.lost)
-	i := slices.IndexFunc(n.witnesses, func(w witness) bool { return w.peer == peer.id && w.disk == disk })
+func (ck *nodeChecker) met(peer *Node) {
+	disk := len(peer.checker.disks.lost)
+	i := slices.IndexFunc(ck.witnesses, func(w witness) bool { return w.peer == peer.id && w.disk == disk })
 	if i < 0 {
-		i, n.witnesses = len(n.witnesses), append(n.witnesses, witness{peer: peer.id, disk: disk})
+		i, ck.witnesses = len(ck.witnesses), append(ck.witnesses, witness{peer: peer.id, disk: disk})
 	}
-	n.witnesses[i].commit = max(n.witnesses[i].commit, peer.last.commit)
-	for i, w := range n.witnesses {
+	ck.witnesses[i].commit = max(ck.witnesses[i].commit, peer.last.commit)
+	for i, w := range ck.witnesses {
 		replaced := func(newer witness) bool { return newer.peer == w.peer && newer.disk > w.disk }
-		if n.shadow.last() == 0 && slices.ContainsFunc(n.witnesses, replaced) {
-			n.witnesses[i].commit = min(w.commit, n.w.survivingCommit(&n.config0))
+		if ck.shadow.last() == 0 && slices.ContainsFunc(ck.witnesses, replaced) {
+			ck.witnesses[i].commit = min(w.commit, ck.n.w.survivingCommit(&ck.n.config0))
 		}
 	}
 }
@@ -96,15 +96,15 @@ func (n *Node) met(peer *Node) {
 func (w *World) survivingCommit(c *raft.Configuration) (highest raft.Index) {
 	for _, m := range c.Members {
 		if n := w.node(m.ID); n != nil && !m.Learner() {
-			highest = max(highest, n.shadow.hard.Commit)
+			highest = max(highest, n.checker.shadow.hard.Commit)
 		}
 	}
 	return highest
 }
 
 // hearsay returns the highest commit index that the process could learn from its peers.
-func (n *Node) hearsay() (highest raft.Index) {
-	for _, w := range n.witnesses {
+func (ck *nodeChecker) hearsay() (highest raft.Index) {
+	for _, w := range ck.witnesses {
 		highest = max(highest, w.commit)
 	}
 	return highest
@@ -112,8 +112,8 @@ func (n *Node) hearsay() (highest raft.Index) {
 
 // heardOfCommitAfter reports whether the process has reached a peer that had committed an entry of a term later
 // than term.
-func (n *Node) heardOfCommitAfter(term raft.Term) bool {
-	o, heard := n.w.oracle, n.hearsay()
+func (ck *nodeChecker) heardOfCommitAfter(term raft.Term) bool {
+	o, heard := ck.n.w.oracle, ck.hearsay()
 	if int(heard) > len(o.log) {
 		return o.newestCommit.Term > term
 	}
@@ -122,12 +122,12 @@ func (n *Node) heardOfCommitAfter(term raft.Term) bool {
 
 // noteHearsay is called after a turn of the core actor. For each vote in the turn, it records the highest commit
 // index that the member could have learned from its peers.
-func (n *Node) noteHearsay(events []raft.Event) {
+func (ck *nodeChecker) noteHearsay(events []raft.Event) {
 	for i := range events {
 		if ev := &events[i]; ev.Kind == raft.EventVoteGranted || ev.Kind == raft.EventBecameCandidate {
-			b := n.ballot(ev.Term)
-			if _, repeated := n.w.elected.knownCommit[b]; !repeated {
-				n.w.elected.knownCommit[b] = n.hearsay()
+			b := ck.ballot(ev.Term)
+			if _, repeated := ck.n.w.elected.knownCommit[b]; !repeated {
+				ck.n.w.elected.knownCommit[b] = ck.hearsay()
 			}
 		}
 	}
@@ -137,12 +137,12 @@ func (n *Node) noteHearsay(events []raft.Event) {
 // a member that has lost a disk, and the voters could not have known of a committed entry that the leader lacks.
 func (e *elections) endIfElectionForks(leader *Node, term raft.Term) {
 	w, c := e.w, &leader.config0
-	if !slices.ContainsFunc(w.nodes, (*Node).forgetful) {
+	if !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.checker.forgetful() }) {
 		return
 	}
 	sound := func(n *Node) bool {
 		b, voted := e.ballotFor(leader, term, n, c)
-		return voted && !n.unreliableVote(b, leader)
+		return voted && !n.checker.unreliableVote(b, leader)
 	}
 	if w.quorum(c, sound) {
 		return
@@ -167,9 +167,9 @@ func (e *elections) endIfElectionForks(leader *Node, term raft.Term) {
 
 // unreliableVote reports whether the vote b is unreliable because of a lost disk. Either the vote itself was lost,
 // or a lost disk had reached b's term or had a more up-to-date log than the candidate.
-func (n *Node) unreliableVote(b ballot, candidate *Node) bool {
-	return slices.ContainsFunc(n.forgotten(), func(d lostDisk) bool {
-		return b.disk < len(n.disks.lost) || d.hard.Term >= b.term || later(d.end(), candidate.shadow.end())
+func (ck *nodeChecker) unreliableVote(b ballot, candidate *Node) bool {
+	return slices.ContainsFunc(ck.forgotten(), func(d lostDisk) bool {
+		return b.disk < len(ck.disks.lost) || d.hard.Term >= b.term || later(d.end(), candidate.checker.shadow.end())
 	})
 }
 
@@ -179,38 +179,41 @@ func later(a, b raft.EntryID) bool { return a.Term > b.Term || a.Term == b.Term 
 // firstMissing returns the first committed index whose entry a member lacks, or 0.
 func (w *World) firstMissing(n *Node) raft.Index {
 	for i := range w.oracle.log {
-		if id := (raft.EntryID{Index: raft.Index(i + 1), Term: w.oracle.log[i].term}); !n.shadow.holds(id) {
+		if id := (raft.EntryID{Index: raft.Index(i + 1), Term: w.oracle.log[i].term}); !n.checker.shadow.holds(id) {
 			return id.Index
 		}
 	}
-	if last := w.oracle.newestCommit; !n.shadow.holds(last) { // no member has applied it yet
-		return min(last.Index, n.shadow.last()+1)
+	if last := w.oracle.newestCommit; !n.checker.shadow.holds(last) { // no member has applied it yet
+		return min(last.Index, n.checker.shadow.last()+1)
 	}
 	return 0
 }
 
 // judgeResponse ends the run if the response m causes an unavoidable fork: n has lost the disk that recorded a
 // later term, could not have learned of that term from its peers, and now completes a quorum for a deposed leader.
-func (n *Node) judgeResponse(m *raft.Message, leader *Node) {
-	w := n.w
+func (ck *nodeChecker) judgeResponse(m *raft.Message, leader *Node) {
+	w := ck.n.w
 	if m.Term >= w.elected.newest || !leader.up || leader.last.role != raft.Leader || leader.last.term != m.Term {
 		return
 	}
-	if !slices.ContainsFunc(n.forgotten(), func(d lostDisk) bool { return d.hard.Term > m.Term }) {
+	if !slices.ContainsFunc(ck.forgotten(), func(d lostDisk) bool { return d.hard.Term > m.Term }) {
 		return
 	}
-	if n.heardOfCommitAfter(m.Term) {
+	if ck.heardOfCommitAfter(m.Term) {
 		return
 	}
 	c := &leader.config0
-	if w.quorum(c, func(o *Node) bool { return o.shadow.hard.Term <= m.Term && o.accepted(c, len(o.disks.lost)) }) {
-		w.endForked("n%d follows the deposed leader n%d: its disk has lost the later term, and no member that it reached had committed in that term", n.id, leader.id)
+	if w.quorum(c, func(o *Node) bool {
+		return o.checker.shadow.hard.Term <= m.Term && o.checker.accepted(c, len(o.checker.disks.lost))
+	}) {
+		w.endForked("n%d follows the deposed leader n%d: its disk has lost the later term, and no member that it reached had committed in that term", ck.n.id, leader.id)
 	}
 }
 
 // endIfResumed ends the run if a member has continued as a single-member cluster after disks were reverted, which
 // shows as a new start index of its lineage. Package sim/operator checks such histories.
-func (n *Node) endIfResumed(found raft.Lineage) {
+func (ck *nodeChecker) endIfResumed(found raft.Lineage) {
+	n := ck.n
 	w := n.w
 	if known := w.oracle.config.Lineage; found.ID == 0 || found.ID != known.ID || found.Index == known.Index {
 		return

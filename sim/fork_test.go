@@ -52,7 +52,7 @@ func TestForkAfterWitnessIsWiped(t *testing.T) {
 		performAll(t, w, 3*second, Action{Verb: "kill", Who: byID(3)}, Action{Verb: "isolate", Who: byID(1)},
 			Action{Verb: "wipe", Who: byID(2)}, Action{Verb: "reconnect"})
 		performAll(t, w, 20*second, Action{Verb: "wipe", Who: byID(1)})
-		if w.node(2).hearsay() == 0 {
+		if w.node(2).checker.hearsay() == 0 {
 			t.Fatalf("the check would excuse a fork, although n3 has the data: %s", w.clusterStatus())
 		}
 		allWiped = w
@@ -82,25 +82,25 @@ func TestHistoryChecksReportPlantedErrors(t *testing.T) {
 		plant func(n *Node)
 	}{
 		"a rejoin that keeps nothing": {checkLastCopy, func(n *Node) {
-			n.noteFiles()
-			n.rejoined()
+			n.checker.noteFiles()
+			n.checker.rejoined()
 		}},
 		"a set-aside file is removed": {checkLastCopy, func(n *Node) {
-			n.setAside = []string{setAsideDir + "/1/a.wal"}
-			_ = n.fs.Remove(n.setAside[0])
+			n.checker.setAside = []string{setAsideDir + "/1/a.wal"}
+			_ = n.fs.Remove(n.checker.setAside[0])
 		}},
 		"a repair drops a committed entry": {checkLastCopy, func(n *Node) {
 			found := raftOf(n.rep).Status()
 			for range 1000 {
 				n.w.oracle.log = append(n.w.oracle.log, committedEntry{term: found.Term})
-				n.shadow.log = append(n.shadow.log, entryDigest{term: found.Term})
+				n.checker.shadow.log = append(n.checker.shadow.log, entryDigest{term: found.Term})
 			}
-			n.checkRewritten(found)
+			n.checker.checkRewritten(found)
 		}},
 		"a refusal for a conflict": {checkOneHistory, func(n *Node) {
-			n.checkRefusal(n.w.node(2), &transport.Refusal{Code: transport.RefusedConflict})
+			n.checker.checkRefusal(n.w.node(2), &transport.Refusal{Code: transport.RefusedConflict})
 		}},
-		"a halted member": {checkOneHistory, func(n *Node) { n.checkConflict(&raft.Event{Kind: raft.EventConflict}) }},
+		"a halted member": {checkOneHistory, func(n *Node) { n.checker.checkConflict(&raft.Event{Kind: raft.EventConflict}) }},
 		"a lineage that no operator asked for": {checkOneHistory, func(n *Node) {
 			n.w.oracle.checkLineage(n, &raft.Entry{Index: 99}, raft.Configuration{Lineage: raft.Lineage{ID: 7, Index: 99, Origin: raft.Forced}})
 		}},

@@ -134,10 +134,10 @@ func (l *ledger) started(n *Node) {
 
 // stopped records the entries whose sync ended too late for the process to see it.
 func (l *ledger) stopped(n *Node) {
-	if n.last.term != n.shadow.hard.Term {
+	if n.last.term != n.checker.shadow.hard.Term {
 		return
 	}
-	s := &n.shadow
+	s := &n.checker.shadow
 	l.synced(n, s.hard.Term, s.last(), func(i raft.Index) (raft.Term, bool) {
 		if i <= s.base.Index {
 			return s.base.Term, i == s.base.Index
@@ -203,7 +203,7 @@ func (l *ledger) mark(n *Node, node *raft.Node, before *raft.Configuration) {
 	if !ok || top.Index == 0 || l.entry(top).marked != never {
 		return
 	}
-	durable := func(o *Node) bool { return o.shadow.holds(top) && !l.isPhantom(o.id, top.Index, l.w.now) }
+	durable := func(o *Node) bool { return o.checker.shadow.holds(top) && !l.isPhantom(o.id, top.Index, l.w.now) }
 	flaw := flawNone
 	switch {
 	case node.Role() != raft.Leader:
@@ -240,7 +240,7 @@ func (l *ledger) backFrom(i raft.Index, termAt logTerms, decide func(*entryRecor
 
 // syncRetried records that a member continues after a failed sync of its WAL.
 func (l *ledger) syncRetried(n *Node) {
-	l.phantoms = append(l.phantoms, phantom{member: n.id, from: n.shadow.last() + 1, at: l.w.now, until: never})
+	l.phantoms = append(l.phantoms, phantom{member: n.id, from: n.checker.shadow.last() + 1, at: l.w.now, until: never})
 }
 
 func (l *ledger) isPhantom(member raft.NodeID, i raft.Index, at int64) bool {

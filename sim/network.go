@@ -203,7 +203,7 @@ func (n *network) delay(from, to raft.NodeID, size int) int64 {
 // Raft tolerates. It doesn't deliver them to a later disk, where terms can repeat.
 func (n *network) arrive(from, to raft.NodeID, frame []byte, sent int64) {
 	node := n.w.node(to)
-	if node == nil || !node.up || sent < node.disks.changedAt {
+	if node == nil || !node.up || sent < node.checker.disks.changedAt {
 		return
 	}
 	if node.capacity == nil { // spares random runs an allocation

@@ -158,7 +158,7 @@ var procedures = [...]procedure{
 func (o *operator) replaceOne() []operation {
 	old := o.otherVoter()
 	for _, m := range o.f.w.oracle.config.Members {
-		if n := o.f.w.node(m.ID); n.damaged || n.broken {
+		if n := o.f.w.node(m.ID); n.damage.present || n.broken {
 			old = m.ID // prefer a failed member
 		}
 	}

@@ -45,8 +45,8 @@ func (n *Node) configurePolicy(c *replica.Config) {
 
 // checkPolicy reports a batching policy's invalid decision (property P1). The member has ignored the decision, so no
 // data is at risk.
-func (n *Node) checkPolicy(out *replica.Output) {
+func (ck *nodeChecker) checkPolicy(out *replica.Output) {
 	if out.PolicyError != nil {
-		n.w.fail(Crashed, "P1 a policy's decisions are valid", uint8(n.id), "%v", out.PolicyError)
+		ck.n.w.fail(Crashed, "P1 a policy's decisions are valid", uint8(ck.n.id), "%v", out.PolicyError)
 	}
 }

@@ -170,8 +170,8 @@ func (r *recorder) finish(w *World) *Recording {
 func (n *Node) logView() LogView {
 	v := LogView{Node: uint8(n.id), Up: n.up, Removed: n.removed, Applied: n.last.applied}
 	if !n.up || n.rep == nil {
-		v.Term, v.First = uint64(n.shadow.hard.Term), uint64(n.shadow.base.Index)+1
-		for _, e := range n.shadow.log {
+		v.Term, v.First = uint64(n.checker.shadow.hard.Term), uint64(n.checker.shadow.base.Index)+1
+		for _, e := range n.checker.shadow.log {
 			v.Terms = append(v.Terms, uint64(e.term))
 		}
 		return v

@@ -189,7 +189,7 @@ func (s *sockets) Vet(ours, peer transport.Hello) *transport.Refusal {
 		}
 		return refusal
 	}
-	s.n.met(s.n.w.node(peer.From))
+	s.n.checker.met(s.n.w.node(peer.From))
 	return s.n.vet(ours, peer)
 }
 

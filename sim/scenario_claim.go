@@ -67,7 +67,7 @@ var memberStates = map[string]func(*Node) bool{
 	"up":            func(n *Node) bool { return n.up },
 	"down":          func(n *Node) bool { return !n.up },
 	"paused":        func(n *Node) bool { return n.up && n.pausedUntil > n.w.now },
-	"damaged":       func(n *Node) bool { return n.damaged },
+	"damaged":       func(n *Node) bool { return n.damage.present },
 }
 
 func hasRole(role raft.Role) func(*Node) bool {
@@ -93,7 +93,7 @@ func (n *Node) status() *raft.Status {
 		s := raftOf(n.rep).Status()
 		return &s
 	}
-	s := &n.shadow
+	s := &n.checker.shadow
 	return &raft.Status{Term: s.hard.Term, Vote: s.hard.Vote, First: s.base.Index + 1, Last: s.last(), Persisted: s.last()}
 }
 
@@ -200,7 +200,7 @@ func (c *entryIs) holds(w *World) bool {
 	case c.committed:
 		return c.isCommitted(w)
 	}
-	return !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.shadow.holds(c.id) != w.among(n.id, c.on) })
+	return !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.checker.shadow.holds(c.id) != w.among(n.id, c.on) })
 }
 
 func (c *entryIs) hasContent(w *World) bool {
@@ -215,7 +215,7 @@ func (c *entryIs) isCommitted(w *World) bool {
 }
 
 func (c *entryIs) found(w *World) string {
-	text := fmt.Sprintf("entry %d of term %d is %s, and is ", c.id.Index, c.id.Term, w.foundDisks(func(n *Node) bool { return n.shadow.holds(c.id) }))
+	text := fmt.Sprintf("entry %d of term %d is %s, and is ", c.id.Index, c.id.Term, w.foundDisks(func(n *Node) bool { return n.checker.shadow.holds(c.id) }))
 	if !c.isCommitted(w) {
 		text += "not "
 	}

@@ -248,7 +248,7 @@ func (n *Node) knownCommit() raft.Index {
 	if n.up {
 		return n.last.commit
 	}
-	return n.shadow.hard.Commit
+	return n.checker.shadow.hard.Commit
 }
 
 // readAnswer parses "answer a ok".

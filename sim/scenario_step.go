@@ -318,7 +318,7 @@ func (n *Node) holds(o *op) bool {
 		return false
 	}
 	for _, id := range n.w.scenario.placed[replica.RequestIDOf(o.request)] {
-		if n.shadow.holds(id) {
+		if n.checker.shadow.holds(id) {
 			return true
 		}
 	}

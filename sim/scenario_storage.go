@@ -48,7 +48,7 @@ func (d *viewStep) run(w *World, s *statement) {
 	if w.scenario.viewedAt == 0 {
 		w.scenario.viewedAt = w.now
 		for _, n := range w.nodes {
-			n.disk.viewed = viewBase{n.disk.wal.syncCount, n.shadow.last()}
+			n.disk.viewed = viewBase{n.disk.wal.syncCount, n.checker.shadow.last()}
 		}
 	}
 	w.observer.note(note)

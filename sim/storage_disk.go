@@ -80,7 +80,7 @@ type diskEra struct {
 }
 
 func (n *Node) diskVersion() diskVersion {
-	return diskVersion{diskEra{n.fs, len(n.w.script), n.life, n.lostPower && n.host == nil}, n.disk.wal.cached, n.disk.wal.durable}
+	return diskVersion{diskEra{n.fs, len(n.w.script), n.life, n.checker.lostPower && n.host == nil}, n.disk.wal.cached, n.disk.wal.durable}
 }
 
 // diskImage is a member's disk at one moment, as package wal decodes it.

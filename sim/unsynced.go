@@ -20,21 +20,22 @@ func (p *Plan) unsynced() bool {
 
 // notePowerLoss counts the entries that the WAL has lost in a power loss. It reads the disk instead of waiting for
 // recovery, because the member may learn of the loss from its peers and rejoin without ever serving from this WAL.
-func (n *Node) notePowerLoss() {
-	if n.w.plan.unsynced() && !n.lostPower {
-		if report, err := wal.Verify(n.fs.Clone(), dataDir); err == nil && report.Last.Index < n.shadow.last() {
-			n.w.count[countEntriesLost] += int64(n.shadow.last() - report.Last.Index)
+func (ck *nodeChecker) notePowerLoss() {
+	n := ck.n
+	if n.w.plan.unsynced() && !ck.lostPower {
+		if report, err := wal.Verify(n.fs.Clone(), dataDir); err == nil && report.Last.Index < ck.shadow.last() {
+			n.w.count[countEntriesLost] += int64(ck.shadow.last() - report.Last.Index)
 		}
 	}
-	n.lostPower = true
+	ck.lostPower = true
 }
 
 // loseUnsynced accepts a recovered log that lost unsynced entries in a power loss, and treats the disk as reverted.
-func (n *Node) loseUnsynced(found raft.Status) {
-	n.loseDisk()
-	n.adoptShadow(found)
-	n.markDamaged()
-	n.w.restored = true
+func (ck *nodeChecker) loseUnsynced(found raft.Status) {
+	ck.loseDisk()
+	ck.adoptShadow(found)
+	ck.n.damage.markDamaged()
+	ck.n.w.restored = true
 }
 
 // endWithLostWrites ends the run at the election of a leader whose log lacks the committed
@@ -47,7 +48,7 @@ func (w *World) endWithLostWrites(leader *Node, term raft.Term, missing raft.Ind
 // endIfQuorumLostEntries ends a run whose cluster has not recovered, if the reason is that too
 // many members have lost entries. Such members refuse to serve until an operator intervenes.
 func (w *World) endIfQuorumLostEntries() {
-	intact := func(n *Node) bool { return !n.forgetful() && !(n.waiting() && n.lostPower) }
+	intact := func(n *Node) bool { return !n.checker.forgetful() && !(n.waiting() && n.checker.lostPower) }
 	if !w.plan.unsynced() || w.quorum(&w.oracle.config, intact) {
 		return
 	}
