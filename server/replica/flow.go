@@ -18,6 +18,9 @@ type Flow struct {
 	// estimated and actual are decaying sums over the applied writes whose cost depended on the stored data.
 	estimated, actual time.Duration
 
+	// large queues the client's large writes, once it has sent any (see flowOf).
+	large *Flow
+
 	heapAt int  // 1 + the position in turns.ready, or 0
 	listed bool // in turns.flows
 	asking bool // in turns.unestimated

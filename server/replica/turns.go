@@ -45,7 +45,24 @@ type turns struct {
 // modestCost is the most that a flow may have in flight in the modest lane: about fifty small puts, or 30 KiB.
 const modestCost = 250 * time.Microsecond
 
-func (t *turns) flowOf(r *Request) *Flow { return cmp.Or(r.Flow, &t.own) }
+// largeWriteBytes is the size above which a write takes turns with its own client's smaller writes.
+const largeWriteBytes = 32 << 10
+
+// flowOf returns the queue of a write. A client's large writes have their own queue, so that its small writes don't wait
+// for them. No client can rely on the order of the two: HTTP/2 interleaves the frames of concurrent requests.
+func (t *turns) flowOf(r *Request) *Flow {
+	f := r.Flow
+	if f == nil {
+		return &t.own
+	}
+	if len(r.Body) <= largeWriteBytes {
+		return f
+	}
+	if f.large == nil {
+		f.large = new(Flow)
+	}
+	return f.large
+}
 
 // awaitTurn admits a new write, or queues the write in its flow.
 func (c *Core) awaitTurn(r *Request) {

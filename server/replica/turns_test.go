@@ -79,6 +79,20 @@ func TestClientsTakeTurns(t *testing.T) {
 	}
 }
 
+func TestSmallWriteOvertakesItsClientsLargeWrites(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	for _, m := range []*member{c.leader(), c.follower()} {
+		var o outcomes
+		flow := new(Flow)
+		o.send(m, "large", flow, 40, putOf(256<<10))
+		o.send(m, "small", flow, 1, putOf(10))
+		c.tick(1)
+		if at := slices.Index(o.order, "small"); at < 0 || at > 20 || len(o.order) != 41 {
+			t.Errorf("member %d: the small put is reply %d of %d", m.id, at, len(o.order))
+		}
+	}
+}
+
 // Two busy clients get equal cost, not equal numbers of commands, and the long commands don't starve.
 func TestTurnsFollowCost(t *testing.T) {
 	c := newCluster(t, 3, nil)

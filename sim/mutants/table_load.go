@@ -24,7 +24,7 @@ var loadMutants = []mutant{
 		{"server/replica/apply_actor.go", "		a.renewEarly(&ev, out)\n", ""},
 	}, tests: "./server/replica", run: "Renewal"},
 	{id: "162a", name: "all clients of a member share one flow", edits: []edit{
-		{"server/replica/turns.go", "return cmp.Or(r.Flow, &t.own)", "return &t.own"},
+		{"server/replica/turns.go", "	if f == nil {\n", "	if f == nil || r != nil {\n"},
 	}, tests: timedTable, run: "TestTable/^small_puts/leader"},
 	{id: "162b", name: "writes are admitted without a limit on their cost", edits: []edit{
 		{"server/replica/turns.go", "case t.main.cost() < t.window.size && ", "case "},

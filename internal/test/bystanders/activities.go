@@ -37,7 +37,7 @@ var activities = []activity{
 	{name: "none"},
 	{name: "small-puts", unit: "puts", callers: 10_000, call: put(256), replicated: true},
 	{name: "large-puts", unit: "puts", callers: 300, call: put(256 << 10), replicated: true, long: true},
-	{name: "lists", unit: "lists", prepare: addJobs, callers: 30, call: do(clientv3.OpGet(jobs, clientv3.WithPrefix()))},
+	{name: "lists", unit: "lists", prepare: addJobs, callers: 30, call: do(clientv3.OpGet(jobs, clientv3.WithPrefix())), long: true},
 	{name: "sorted-reads", unit: "reads", prepare: addJobs, callers: 200, call: do(oldestJob)},
 	{name: "sorted-reads-in-writes", unit: "txns", prepare: addJobs, callers: 200, call: txn(nil, claim, oldestJob), replicated: true},
 	{name: "comparisons-in-writes", unit: "txns", prepare: addJobs, callers: 200, call: txn(allJobs, claim), replicated: true},

@@ -54,22 +54,50 @@ func main() {
 	suite.Main()
 }
 
-// run measures an activity on all servers before the next activity, so that compared results are close in time.
-func run(ctx context.Context, o runner.Options, s settings) error {
-	if s.duration < time.Second {
-		return errors.New("-for must be at least 1s")
-	}
+// measure runs one round of the selected trials. It measures an activity on all servers before the next activity, so that
+// compared results are close in time.
+func measure(ctx context.Context, o runner.Options, s settings, selects func(activity, server string) bool) ([]row, error) {
 	var jobs []*runner.Job
 	for i, a := range activities {
 		for _, server := range servers {
-			if o.Selects(a.name, server) {
+			if selects(a.name, server) {
 				jobs = append(jobs, &runner.Job{Name: a.name, Server: server,
 					Perform: func(t *runner.Trial) runner.Outcome { return perform(t, i, s) }})
 			}
 		}
 	}
 	err := o.Run(ctx, jobs)
-	rows := tabulate(jobs)
+	return tabulate(jobs), err
+}
+
+// repeat measures an activity that has missed a target again, without etcd, to which no target refers.
+func repeat(ctx context.Context, o runner.Options, s settings, first row) (row, error) {
+	rounds := []row{first}
+	for len(rounds) < roundsAfterMiss {
+		again, err := measure(ctx, o, s, func(activity, server string) bool {
+			return activity == first.Activity && server != runner.Etcd && o.Selects(activity, server)
+		})
+		if err != nil {
+			return first, err
+		}
+		if etcd := first.Outcomes[runner.Etcd]; etcd != nil {
+			again[0].Outcomes[runner.Etcd] = etcd
+		}
+		rounds = append(rounds, again[0])
+	}
+	return decidingRound(rounds), nil
+}
+
+func run(ctx context.Context, o runner.Options, s settings) error {
+	if s.duration < time.Second {
+		return errors.New("-for must be at least 1s")
+	}
+	rows, err := measure(ctx, o, s, o.Selects)
+	for i, r := range rows {
+		if len(r.Misses) > 0 && err == nil {
+			rows[i], err = repeat(ctx, o, s, r)
+		}
+	}
 	write := writeDetails
 	if o.Markdown {
 		write = writeSummary

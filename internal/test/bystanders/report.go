@@ -109,6 +109,9 @@ func writeSummary(w io.Writer, rows []row) {
 			if len(r.Misses) == 0 {
 				verdict, met = "met", met+1
 			}
+			if r.MissedRounds > 0 {
+				verdict += fmt.Sprintf(" (%d of %d rounds missed)", r.MissedRounds, roundsAfterMiss)
+			}
 			verdicts = append(verdicts, []string{r.Activity, ms(o.Busy.Longest), verdict})
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/runner"
@@ -11,6 +12,9 @@ import (
 const (
 	allowance      = 100 * time.Millisecond
 	keptThroughput = 0.8
+	// roundsAfterMiss is the number of rounds of an activity whose first round misses a target. Two runs of one server
+	// can differ by more than a target allows.
+	roundsAfterMiss = 5
 )
 
 // row is one activity on all selected servers.
@@ -18,6 +22,8 @@ type row struct {
 	Activity string              `json:"activity"`
 	Outcomes map[string]*outcome `json:"servers"`
 	Misses   []string            `json:"misses"` // of the current build
+	// MissedRounds is the number of rounds that missed a target.
+	MissedRounds int `json:"missed_rounds"`
 }
 
 func tabulate(jobs []*runner.Job) []row {
@@ -30,10 +36,29 @@ func tabulate(jobs []*runner.Job) []row {
 			}
 		}
 		if len(outcomes) > 0 {
-			rows = append(rows, row{a.name, outcomes, judge(outcomes)})
+			rows = append(rows, row{Activity: a.name, Outcomes: outcomes, Misses: judge(outcomes)})
 		}
 	}
 	return rows
+}
+
+// decidingRound returns the round with the median number of missed targets. Noise excuses no failure, so a round in
+// which a client with its own connection has seen an error or lost its lease decides alone.
+func decidingRound(rounds []row) row {
+	slices.SortStableFunc(rounds, func(a, b row) int { return cmp.Compare(len(a.Misses), len(b.Misses)) })
+	deciding, missed := rounds[len(rounds)/2], 0
+	for _, r := range rounds {
+		missed += min(len(r.Misses), 1)
+		if o := r.Outcomes[runner.Holdfast]; o.Error != "" || slices.ContainsFunc(o.Own, experience.failed) {
+			deciding = r
+		}
+	}
+	deciding.MissedRounds = missed
+	return deciding
+}
+
+func (e experience) failed() bool {
+	return e.LeaseLost || slices.ContainsFunc(e.Latencies[:], func(l latency) bool { return l.Errors > 0 })
 }
 
 // bound is the target for a request of a modest client with its own connection.

@@ -48,3 +48,26 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+func TestDecidingRound(t *testing.T) {
+	round := func(change func(*experience)) row {
+		outcomes := map[string]*outcome{runner.Holdfast: atTheBound()}
+		change(&outcomes[runner.Holdfast].Own[0])
+		return row{Outcomes: outcomes, Misses: judge(outcomes)}
+	}
+	met := round(func(*experience) {})
+	slow := round(func(e *experience) { e.Latencies[0].P90++ })
+	lost := round(func(e *experience) { e.LeaseLost = true })
+	for name, c := range map[string]struct {
+		rounds               []row
+		misses, missedRounds int
+	}{
+		"slow minority": {[]row{slow, met, slow, met, met}, 0, 2},
+		"slow majority": {[]row{slow, met, slow, slow, met}, 1, 3},
+		"lost lease":    {[]row{lost, met, met, met, met}, 1, 1},
+	} {
+		if got := decidingRound(c.rounds); len(got.Misses) != c.misses || got.MissedRounds != c.missedRounds {
+			t.Errorf("%s: got the misses %q and %d missed rounds", name, got.Misses, got.MissedRounds)
+		}
+	}
+}
