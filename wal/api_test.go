@@ -108,7 +108,7 @@ func TestReadBounds(t *testing.T) {
 		}
 		must(t, sameEntries(got, append(all, big...)[c.from-1:][:len(got)]))
 	}
-	must(t, l.Compact(raft.SnapshotMeta{Last: raft.EntryID{Index: 30, Term: 1}}, 11))
+	must(t, l.Compact(raft.SnapshotMeta{Last: raft.EntryID{Index: 30, Term: 1}, Config: testInitial().Config}, 11))
 	if _, err := l.Read(10, 20, 1<<20); !errors.Is(err, ErrCompacted) {
 		t.Errorf("read of a compacted entry: %v", err)
 	}
@@ -226,7 +226,7 @@ func TestNextSegmentIsReadyInTime(t *testing.T) {
 		hs := raft.HardState{Term: 1, Commit: last.Index}
 		must(t, d.append(&raft.Persist{HardState: hs, Entries: entries(last.Index+1, last.Index+3, 1, 100), MustSync: true}))
 		if i%8 == 7 {
-			must(t, d.log.Compact(raft.SnapshotMeta{Last: last}, last.Index+1))
+			must(t, d.log.Compact(raft.SnapshotMeta{Last: last, Config: testInitial().Config}, last.Index+1))
 		}
 		must(t, d.log.RunJobs())
 	}

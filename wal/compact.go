@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -14,6 +15,9 @@ import (
 // whole segments, by background jobs (see [Log.RunJobs]) that first record the log's new start durably.
 // A later Open may therefore return some of the discarded entries again.
 //
+// With Raft, meta.Config must be [raft.Node.ConfigurationAt] of meta.Last.Index. Compact returns [ErrInvalid] and changes
+// nothing if an empty or outdated configuration would drop a member that the log records, or if [Create] would refuse meta.
+//
 // Compact panics if:
 //   - meta is older than the snapshot that the log already depends on;
 //   - meta.Last is not the index and term of an entry in the log, or of the entry just before the first;
@@ -23,6 +27,9 @@ func (l *Log) Compact(meta raft.SnapshotMeta, first raft.Index) error {
 		return err
 	}
 	l.checkCompact(meta.Last, first)
+	if err := cmp.Or(verifySnapshot(meta), l.verifyMembersKept(meta)); err != nil {
+		return err
+	}
 	l.state.snapshot = meta
 	l.state.compact(first)
 	for _, s := range l.segments {

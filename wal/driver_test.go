@@ -253,7 +253,7 @@ func (d *driver) compact() error {
 
 // compactTo lets a snapshot that ends at an entry take the place of those below first.
 func (d *driver) compactTo(at, first raft.Index) error {
-	meta := raft.SnapshotMeta{Last: d.acked.id(at), Config: raft.ConfigAt{Config: testConfig(3)}}
+	meta := raft.SnapshotMeta{Last: d.acked.id(at), Config: raft.ConfigAt{At: d.acked.id(at), Config: testConfig(3)}}
 	if err := d.log.Compact(meta, first); err != nil {
 		return err
 	}

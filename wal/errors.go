@@ -35,9 +35,9 @@ var (
 	ErrVersion = errors.New("wal: unknown format version, written by a newer release")
 	// ErrClosed means that the log was already closed.
 	ErrClosed = errors.New("wal: closed")
-	// ErrInvalid means that Append was given an entry with a wrong CRC, or a malformed
-	// configuration. Nothing was written, and the log remains usable.
-	ErrInvalid = errors.New("wal: invalid append")
+	// ErrInvalid means that a call was refused because the log could not be recovered whole afterwards; see
+	// [Create], [Log.Append] and [Log.Compact]. Nothing was written, and the log remains usable.
+	ErrInvalid = errors.New("wal: invalid argument")
 )
 
 // Fault is a range of entries that were durable but can no longer be read.

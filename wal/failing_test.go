@@ -174,7 +174,7 @@ func TestNoSpace(t *testing.T) {
 		t.Fatalf("stats of a full disk: %+v", st)
 	}
 	wantEntries(t, l, all)
-	must(t, l.Compact(raft.SnapshotMeta{Last: all[3].ID()}, 5)) // compaction needs no room
+	must(t, l.Compact(raft.SnapshotMeta{Last: all[3].ID(), Config: testInitial().Config}, 5)) // compaction needs no room
 	must(t, l.RunJobs())
 	fs.SetSpace(-1)
 	l.Checkpoint()
@@ -326,7 +326,7 @@ func TestLostWrite(t *testing.T) {
 		for recycled && i < 100 {
 			put()
 			if i%40 == 0 {
-				must(t, l.Compact(raft.SnapshotMeta{Last: raft.EntryID{Index: i - 1, Term: 1}}, i))
+				must(t, l.Compact(raft.SnapshotMeta{Last: raft.EntryID{Index: i - 1, Term: 1}, Config: testInitial().Config}, i))
 			}
 		}
 		for l.block < 4 || l.block > 8 {

@@ -389,7 +389,7 @@ func TestLostSegmentBelowSnapshot(t *testing.T) {
 		must(t, l.RunJobs())
 	}
 	covered := l.current().base
-	must(t, l.Compact(raft.SnapshotMeta{Last: all[covered-1].ID()}, 1))
+	must(t, l.Compact(raft.SnapshotMeta{Last: all[covered-1].ID(), Config: testInitial().Config}, 1))
 	l.Checkpoint()
 	must(t, l.RunJobs())
 	must(t, fs.Delete(path.Join(testDir, segmentName(l.segments[2].seq))))
@@ -464,7 +464,7 @@ func TestLostBatchAcrossSnapshot(t *testing.T) {
 	lost := Pos{l.current().seq, l.block}
 	appendEntries(t, l, all[1:6])
 	appendEntries(t, l, all[6:])
-	must(t, l.Compact(raft.SnapshotMeta{Last: all[2].ID()}, 1))
+	must(t, l.Compact(raft.SnapshotMeta{Last: all[2].ID(), Config: testInitial().Config}, 1))
 	must(t, l.RunJobs())
 	all = append(all[:3:3], entries(4, 8, 2, 50)...)
 	hard := raft.HardState{Term: 2}

@@ -47,6 +47,9 @@ type Log struct {
 	// cleared: an Append that is retried once there is space may carry an older term and vote, which must not
 	// replace these in the superblock.
 	promised raft.HardState
+	// written merges the hard states of all batches, as recovery does. Unlike state.hard, it never regresses, and has no
+	// commit index that is yet to be written.
+	written raft.HardState
 
 	// atPrepare holds stats.Bytes and stats.Batches as of the start of the last preallocation job. The next
 	// such job uses them to compute the recent mean batch size (see largeBatchBytes).
@@ -98,6 +101,12 @@ func (l *Log) fail(err error) error {
 //   - p.Truncate is not 0 and is below the log's first index;
 //   - the entries total more than 512 MiB, counting 28 bytes of metadata for each.
 //
+// Append returns [ErrInvalid] if:
+//   - an entry has a wrong CRC or a malformed configuration;
+//   - p.Reset is metadata that [Create] would refuse;
+//   - p.Truncate or p.Reset would end the log before a written commit index, or go back before the log's snapshot;
+//   - the vote changes to another member within a term.
+//
 // After [ErrInvalid], nothing was written and the log remains usable. After [ErrFailed], the process
 // must exit and recover with [Open]. After [ErrNoSpace] without ErrFailed, nothing was written, and
 // the call may be retried.
@@ -117,6 +126,11 @@ func (l *Log) Append(p *raft.Persist) error {
 	if b == nil {
 		l.state.hard = p.HardState
 		return nil
+	}
+	if !l.o.SkipVerify {
+		if err := l.verifyBatch(b); err != nil {
+			return err
+		}
 	}
 	repeat := l.newTermOrVote(p)
 	if err := l.write(b); err != nil || !repeat {
@@ -293,6 +307,7 @@ func (l *Log) writeBatch(h *header, b *batch, rows []raft.Entry) error {
 func (l *Log) recordBatch(h *header, b *batch) {
 	l.block = h.end().Block
 	l.chain = h.nextChain()
+	l.written = mergeHard(l.written, h.hard)
 	switch {
 	case b.kind == KindRepair:
 		return // repaired entries take effect at the next Open

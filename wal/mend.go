@@ -103,6 +103,9 @@ func (m *Mend) Finish() error {
 	if left := m.Missing(); len(left) > 0 {
 		return fmt.Errorf("wal: entries %d to %d are still missing", left[0].First, left[0].Last)
 	}
+	if err := verifyStorable(m.r.state.snapshot); err != nil { // the snapshot may come from Cover or Install
+		return err
+	}
 	if err := m.adoptConfigs(); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -24,10 +25,13 @@ func TestAppendRefusesInvalidContent(t *testing.T) {
 	wrongCRC.CRC = 5
 	changed.CRC, changed.Data = raft.EntryCRC(changed), []byte("y")
 	notConfig.Type = raft.EntryConfig
+	overflow := appendOf(commandAt(math.MaxUint64, 2))
+	overflow.Reset = &raft.SnapshotMeta{Last: raft.EntryID{Index: math.MaxUint64 - 1, Term: 2}}
 	duplicate := testInitial()
 	duplicate.Last = raft.EntryID{Index: 9, Term: 2}
 	duplicate.Config.Config.Members[1].ID = 1
 	for name, p := range map[string]*raft.Persist{
+		"index overflow":           overflow,
 		"wrong CRC":                appendOf(commandAt(1, 2), wrongCRC),
 		"data changed":             appendOf(commandAt(1, 2), changed),
 		"malformed configuration":  appendOf(commandAt(1, 2), notConfig),
@@ -88,7 +92,7 @@ func TestPanicsNameTheRule(t *testing.T) {
 	l, _ := mustOpen(t, o)
 	defer l.Close()
 	compact := func(index raft.Index, term raft.Term, first raft.Index) error {
-		return l.Compact(raft.SnapshotMeta{Last: raft.EntryID{Index: index, Term: term}}, first)
+		return l.Compact(raft.SnapshotMeta{Last: raft.EntryID{Index: index, Term: term}, Config: testInitial().Config}, first)
 	}
 	must(t, l.Append(appendOf(commandAt(1, 2), commandAt(2, 2), commandAt(3, 2))))
 	must(t, compact(2, 2, 3))
@@ -116,4 +120,50 @@ func TestPanicsNameTheRule(t *testing.T) {
 	if l.Stats().Bytes != before {
 		t.Error("a call that panicked has written a batch")
 	}
+}
+
+// A program without Raft needs no members, terms or hard state.
+func TestCompactWithoutConfiguration(t *testing.T) {
+	o := testOptions(vfs.NewMem())
+	must(t, Create(o, Identity{}, raft.SnapshotMeta{}))
+	l, _ := mustOpen(t, o)
+	must(t, l.Append(&raft.Persist{Entries: []raft.Entry{commandAt(1, 0), commandAt(2, 0)}}))
+	must(t, l.Compact(raft.SnapshotMeta{Last: raft.EntryID{Index: 1}}, 2))
+	must(t, l.Close())
+}
+
+// An oversized configuration may already be committed. The log stores it, and can be compacted after a smaller one.
+func TestCompactAfterOversizedConfiguration(t *testing.T) {
+	o := testOptions(vfs.NewMem())
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	for i, want := range []error{ErrInvalid, nil} {
+		c := testConfig(3)
+		c.Context = make([]byte, ConfigurationBytesMax-len(raft.AppendConfiguration(nil, c))-i) // its length takes another byte
+		e := raft.Entry{Index: raft.Index(i + 1), Term: 2, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, c)}
+		must(t, l.Append(appendOf(e)))
+		if err := l.Compact(raft.SnapshotMeta{Last: e.ID(), Config: raft.ConfigAt{At: e.ID(), Config: c}}, e.Index+1); !errors.Is(err, want) {
+			t.Errorf("Compact with %d bytes: %v, want %v", len(e.Data), err, want)
+		}
+		must(t, l.RunJobs())
+	}
+	must(t, l.Close())
+}
+
+func TestMendRefusesMalformedSnapshot(t *testing.T) {
+	o := testOptions(vfs.NewMem())
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	must(t, l.Close())
+	m, err := OpenMend(o)
+	must(t, err)
+	meta := testInitial()
+	meta.Last, meta.Config.Config.Members[1].ID = raft.EntryID{Index: 9, Term: 2}, 1
+	m.Install(meta)
+	if err := m.Finish(); !errors.Is(err, ErrInvalid) {
+		t.Errorf("Finish: %v, want ErrInvalid", err)
+	}
+	must(t, m.Close())
+	l, _ = mustOpen(t, o)
+	must(t, l.Close())
 }

@@ -43,7 +43,8 @@ func Exists(fs vfs.FS, dir string) (bool, error) {
 //
 // The log starts after initial.Last, which is zero unless the member is restored from a backup.
 // initial.Config is the configuration that all members start with. Without Raft, pass zero values for
-// id and initial.
+// id and initial. Create returns [ErrInvalid] if the configuration is malformed, exceeds [ConfigurationBytesMax], or is
+// from an entry after initial.Last.
 func Create(o Options, id Identity, initial raft.SnapshotMeta) (err error) {
 	o, err = o.withDefaults()
 	if err != nil {
@@ -61,6 +62,9 @@ func Create(o Options, id Identity, initial raft.SnapshotMeta) (err error) {
 		if err == nil {
 			err = fmt.Errorf("%w: %s", ErrExists, o.Dir)
 		}
+		return err
+	}
+	if err := verifySnapshot(initial); err != nil {
 		return err
 	}
 	s := superblock{version: 1, id: id, start: 1, snapshot: initial, active: initial.Config}

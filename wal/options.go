@@ -31,7 +31,7 @@ type Options struct {
 	// Run, if set, lets Open read segments concurrently. Run must start task and return a function
 	// that waits for the task to finish. The result of recovery doesn't depend on Run.
 	Run func(task func()) (wait func())
-	// SkipVerify makes Append skip its checks of entry CRCs and configurations (see [ErrInvalid]), which saves
+	// SkipVerify makes Append skip the checks for which it returns [ErrInvalid], which saves
 	// a checksum pass over entries that have a CRC. Set it only if every entry was already verified, or comes
 	// from a raft.Node that received verified entries. An entry with a wrong CRC then makes the next Open fail
 	// with [ErrCorrupt], and a malformed configuration entry makes Append panic after writing it.

@@ -81,6 +81,10 @@ type superblock struct {
 	maybeOutdated bool
 }
 
+// ConfigurationBytesMax is the size of the largest encoded configuration that a log can store with a snapshot. A driver
+// sets [raft.Config.ConfigurationBytesMax] to this value. A driver that calls [Log.SetPeers] also needs [ConfigurationFits].
+const ConfigurationBytesMax = blockBytes - superFixedBytes
+
 // contextBytes is the space that ConfigurationFits reserves for the application's data in
 // Configuration.Context. A fixed allowance is used because that data differs in each configuration.
 const contextBytes = 64
@@ -88,6 +92,7 @@ const contextBytes = 64
 // ConfigurationFits reports whether the log's superblock, which is limited to one 4 KiB block, has space
 // for the configuration c and a [PeerMark] for each of its members. A larger configuration must not be
 // proposed, because any member that later took a snapshot with it could fail to write its superblock.
+// The result assumes that c.Context has at most 64 bytes.
 func ConfigurationFits(c raft.Configuration) bool {
 	c.Context = nil
 	peers := min(len(c.Members), peersMax) * peerBytes

@@ -26,7 +26,7 @@ type logger struct {
 type write struct {
 	*raft.Persist
 	entriesMax int
-	compact    raft.EntryID // the last entry to discard; zero for no compaction
+	compact    raft.SnapshotMeta // covers the entries to discard; zero for no compaction
 }
 
 func newLogger(log *wal.Log, members int) *logger {
@@ -68,8 +68,8 @@ func (l *logger) write(w write) error {
 			return err
 		}
 	}
-	if w.compact.Index > 0 {
-		if err := l.log.Compact(raft.SnapshotMeta{Last: w.compact}, w.compact.Index+1); err != nil {
+	if w.compact.Last.Index > 0 {
+		if err := l.log.Compact(w.compact, w.compact.Last.Index+1); err != nil {
 			return err
 		}
 	}

@@ -193,11 +193,11 @@ func (m *member) carryOut() {
 	}
 }
 
-// compaction returns the last entry that the WAL should discard now, or zero. The benchmark has no snapshots, so the
+// compaction describes the entries that the WAL should discard now, or zero. The benchmark has no snapshots, so the
 // leader keeps every entry that a follower lacks.
-func (m *member) compaction() raft.EntryID {
+func (m *member) compaction() raft.SnapshotMeta {
 	if !m.log.grown.Load() {
-		return raft.EntryID{}
+		return raft.SnapshotMeta{}
 	}
 	status := m.node.Status()
 	last := min(status.Applied, status.Persisted)
@@ -205,7 +205,7 @@ func (m *member) compaction() raft.EntryID {
 		last = min(last, p.Match)
 	}
 	term, _ := m.node.TermAt(last) // the node's own log is never compacted
-	return raft.EntryID{Index: last, Term: term}
+	return raft.SnapshotMeta{Last: raft.EntryID{Index: last, Term: term}, Config: m.node.ConfigurationAt(last)}
 }
 
 func (m *member) sendAll(messages []raft.Message) {
