@@ -24,7 +24,7 @@ type Options struct {
 	Cluster    uint64
 	AnyCluster bool
 	// FileBytesMax and RawBytesMax limit the size on disk and the decompressed size of a snapshot
-	// that is received or read; 0 means 1 TiB.
+	// that is written, received or read; 0 means 1 TiB.
 	FileBytesMax int64
 	RawBytesMax  int64
 	// Benches is a pool of compressors and buffers for Writers; nil gives the Dir its own pool.
@@ -45,6 +45,11 @@ const defaultBytesMax = 1 << 40
 type Dir struct {
 	options Options
 	fs      vfs.FS
+
+	// writing maps the path of each unfinished snapshot to the number of the Writer that owns the temporary file. turns
+	// counts the Writers that have started. Only the writing goroutine uses these fields.
+	writing map[string]uint64
+	turns   uint64
 }
 
 // Info describes a snapshot file.
@@ -127,7 +132,7 @@ func OpenDir(o Options) (*Dir, error) {
 	if o.Benches == nil {
 		o.Benches = new(Benches)
 	}
-	d := &Dir{options: o, fs: o.FS}
+	d := &Dir{options: o, fs: o.FS, writing: map[string]uint64{}}
 	if err := d.fs.MkdirAll(o.Path); err != nil {
 		return nil, fmt.Errorf("snapshot: make directory: %w", err)
 	}
@@ -150,6 +155,17 @@ func (d *Dir) path(name string) string { return path.Join(d.options.Path, name) 
 func (d *Dir) remove(name string) error {
 	if err := d.fs.Remove(d.path(name)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return fmt.Errorf("snapshot: remove: %w", err)
+	}
+	return nil
+}
+
+// checkSize returns [ErrTooLarge] if Open would refuse the file with this footer for its size.
+func (d *Dir) checkSize(f *footer) error {
+	switch o := &d.options; {
+	case int64(f.size) > o.FileBytesMax:
+		return fmt.Errorf("%w: the file has %d bytes, and the limit is %d; raise Options.FileBytesMax", ErrTooLarge, f.size, o.FileBytesMax)
+	case f.rawExceeds(o.RawBytesMax):
+		return fmt.Errorf("%w: the file decompresses to more than %d bytes; raise Options.RawBytesMax", ErrTooLarge, o.RawBytesMax)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func Example() {
 
 	dir, err := snapshot.OpenDir(snapshot.Options{Path: path})
 	check(err)
-	meta := raft.SnapshotMeta{Last: raft.EntryID{Index: 20, Term: 2}}
+	meta := raft.SnapshotMeta{Last: raft.EntryID{Index: 20, Term: 2}} // with Raft, also set Config
 	writer := dir.Create(snapshot.Content{Meta: meta, Source: &words{"hold", "fast"}})
 	for done := false; !done; { // durable after the last step
 		done, err = writer.Step()

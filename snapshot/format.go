@@ -221,6 +221,17 @@ type footer struct {
 	digest    uint64
 }
 
+// rawExceeds reports whether the sections' total uncompressed size is above bytesMax.
+func (f *footer) rawExceeds(bytesMax int64) bool {
+	var raw uint64
+	for _, s := range f.sections {
+		if raw += s.Raw; s.Raw > uint64(bytesMax) || raw > uint64(bytesMax) {
+			return true
+		}
+	}
+	return false
+}
+
 // fileBytesMin is a lower bound on a file's size: a minimal header and footer.
 const fileBytesMin = headerFixedBytes + hashBytes + footerFixedBytes + footerTailBytes
 

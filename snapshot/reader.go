@@ -106,12 +106,8 @@ func (r *Reader) readFooter() error {
 
 // checkRawSize returns [ErrTooLarge] if the uncompressed size in the footer exceeds Options.RawBytesMax.
 func (r *Reader) checkRawSize() error {
-	var raw uint64
-	for _, s := range r.footer.sections {
-		raw += s.Raw
-		if s.Raw > uint64(r.rawMax) || raw > uint64(r.rawMax) {
-			return fmt.Errorf("%w: %s decompresses to more than %d bytes", ErrTooLarge, r.name, r.rawMax)
-		}
+	if r.footer.rawExceeds(r.rawMax) {
+		return fmt.Errorf("%w: %s decompresses to more than %d bytes", ErrTooLarge, r.name, r.rawMax)
 	}
 	return nil
 }

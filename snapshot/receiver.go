@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -149,13 +150,14 @@ func (r *Receiver) sync() error {
 }
 
 // Finish syncs the received file, durably gives it its final name, and returns its metadata. If the file is
-// valid but is not the announced snapshot, Finish deletes it and returns [ErrForeign]. Finish panics unless
+// valid but is not the announced snapshot, Finish deletes it and returns [ErrForeign]. If the file exceeds
+// Options.RawBytesMax, Finish deletes it and returns [ErrTooLarge]. Finish panics unless
 // [Receiver.Done] is true. Finish closes the Receiver, even after an error.
 func (r *Receiver) Finish() (raft.SnapshotMeta, error) {
 	if !r.verifier.done {
 		panic(fmt.Sprintf("snapshot: Finish at %d of %d bytes", r.offset, r.in.Size))
 	}
-	if err := r.checkIdentity(); err != nil {
+	if err := cmp.Or(r.checkIdentity(), r.dir.checkSize(&r.verifier.footer)); err != nil {
 		return raft.SnapshotMeta{}, errors.Join(err, r.Discard())
 	}
 	if err := errors.Join(r.sync(), r.Close()); err != nil {

@@ -61,8 +61,10 @@ type Writer struct {
 	section    string // the current section, or "" before the first record
 	held       heldRecord
 	sourceDone bool // the Source has no more records
+	filling    bool // set during fill, and afterwards if fill has panicked
 
 	renamed bool
+	turn    uint64 // the Writer's number in Dir.writing, or 0 before the first step
 }
 
 // Benches is a pool of compressors and buffers. Writers that run on the same goroutine may share a
@@ -102,6 +104,10 @@ type heldRecord struct {
 
 // Create returns a Writer for a new snapshot. Nothing is written until the first call of Step.
 // Create panics if c.Source is nil.
+//
+// A Writer never completes a snapshot that d can't load. Step fails with [raft.ErrMalformed] if c.Meta fails
+// [raft.SnapshotMeta.Check], and with [ErrTooLarge] if the snapshot exceeds a limit in [Options]. Step also fails after
+// an earlier Step has panicked, and once another Writer of d has started the same snapshot.
 func (d *Dir) Create(c Content) *Writer {
 	if c.Source == nil {
 		panic("snapshot: Create requires a non-nil Content.Source")
@@ -117,6 +123,10 @@ func (d *Dir) Create(c Content) *Writer {
 func (w *Writer) Step() (done bool, err error) {
 	if w.err != nil || w.next == nil {
 		return w.err == nil, w.err
+	}
+	if w.superseded() {
+		w.fail(errSuperseded)
+		return false, w.err
 	}
 	if err := w.next(); err != nil {
 		w.fail(err)
@@ -139,23 +149,37 @@ func (w *Writer) Abort() {
 	}
 }
 
-var errAborted = errors.New("aborted")
+var (
+	errAborted    = errors.New("aborted")
+	errSuperseded = errors.New("another Writer has started the same snapshot; use one Writer at a time")
+	errPanicked   = errors.New("an earlier Step panicked, so a record may be missing; correct the Source and create a new Writer")
+)
+
+// superseded reports whether a later Writer has replaced this Writer's temporary file.
+func (w *Writer) superseded() bool {
+	return w.turn != 0 && !w.renamed && w.dir.writing[w.path] != w.turn
+}
 
 func (w *Writer) fail(err error) {
 	w.err = fmt.Errorf("snapshot: write %s: %w", w.path, err)
 	w.next = nil
-	w.release()
 	if w.file != nil {
 		_ = w.file.Close()
-		_ = w.dir.fs.Remove(w.tempPath())
+		if !w.superseded() {
+			_ = w.dir.fs.Remove(w.tempPath())
+		}
 		w.file = nil
 	}
+	w.release()
 }
 
 // release returns the workspace to the pool and drops the Source. The Source references an old view of the
 // state, which would keep overwritten data from being garbage collected.
 func (w *Writer) release() {
 	w.content.Source = nil
+	if w.turn != 0 && w.dir.writing[w.path] == w.turn {
+		delete(w.dir.writing, w.path)
+	}
 	if w.workspace != nil {
 		w.dir.options.Benches.put(w.workspace)
 		w.workspace = nil
@@ -166,6 +190,11 @@ func (w *Writer) tempPath() string { return w.path + tempSuffix }
 
 // open creates the temporary file, and replaces any that a crash left behind.
 func (w *Writer) open() error {
+	if err := w.content.Meta.Check(); err != nil {
+		return fmt.Errorf("%w; set Meta.Last to the index and term of the last applied entry, and Meta.Config to raft.Node.ConfigurationAt of that index", err)
+	}
+	w.dir.turns++
+	w.turn, w.dir.writing[w.path] = w.dir.turns, w.dir.turns
 	if err := w.dir.fs.Remove(w.tempPath()); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return err
 	}
@@ -196,7 +225,12 @@ func (w *Writer) writeBlock() error {
 		w.unsynced = 0
 		return w.file.SyncData()
 	}
+	if w.filling {
+		return errPanicked
+	}
+	w.filling = true
 	w.fill()
+	w.filling = false
 	n := min(len(w.raw)-w.consumed, BlockBytes)
 	if n == 0 {
 		w.next = w.writeFooter
@@ -272,6 +306,9 @@ func (w *Writer) openSection(section string) {
 
 func (w *Writer) writeFooter() error {
 	w.footer.size = uint64(w.offset) + uint64(footerSize(len(w.footer.sections)))
+	if err := w.dir.checkSize(&w.footer); err != nil {
+		return err
+	}
 	w.next = w.sync
 	return w.write(appendFooter(nil, &w.footer, w.hash))
 }
