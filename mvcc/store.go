@@ -121,9 +121,9 @@ func (s *Store) examine(keys int64) {
 // Keys returns the number of existing keys.
 func (s *Store) Keys() int64 { return s.tree.root.live }
 
-// Put sets one key. If it returns ErrLeaseNotFound or ErrKeyNotFound, the store is unchanged.
+// Put sets one key. If it returns ErrEmptyKey, ErrLeaseNotFound or ErrKeyNotFound, the store is unchanged.
 func (s *Store) Put(req *PutRequest, leases Leases) (*PutResult, error) {
-	if err := checkLease(req, leases); err != nil {
+	if err := checkPut(req, leases); err != nil {
 		return nil, err
 	}
 	if err := s.reader().checkIgnore(req); err != nil {
@@ -334,8 +334,11 @@ func moveLease(leases Leases, key []byte, from, to int64) {
 	}
 }
 
-// checkLease returns an error if a put names a lease that doesn't exist.
-func checkLease(req *PutRequest, leases Leases) error {
+// checkPut returns an error if a put has an empty key, which a [Loader] would refuse, or names a lease that doesn't exist.
+func checkPut(req *PutRequest, leases Leases) error {
+	if len(req.Key) == 0 {
+		return ErrEmptyKey
+	}
 	if req.Lease != 0 && (leases == nil || !leases.Exists(req.Lease)) {
 		return ErrLeaseNotFound
 	}

@@ -9,7 +9,7 @@ import (
 // Txn executes a transaction atomically. It first evaluates the comparisons, including those of nested
 // transactions, against the state before the transaction. It then validates all operations in the
 // chosen branches, and only then executes them. An error therefore leaves the store unchanged, and is
-// the same on every replica: [ErrCompacted], [ErrFutureRevision], [ErrLeaseNotFound] or
+// the same on every replica: [ErrCompacted], [ErrFutureRevision], [ErrEmptyKey], [ErrLeaseNotFound] or
 // [ErrKeyNotFound].
 //
 // A transaction that changes nothing doesn't increment the revision. The caller must reject a
@@ -138,7 +138,7 @@ func (r reader) checkTxn(req *TxnRequest, path []bool, leases Leases) (rest []bo
 		case op.Range != nil:
 			err = r.checkRange(op.Range)
 		case op.Put != nil:
-			if err = checkLease(op.Put, leases); err == nil {
+			if err = checkPut(op.Put, leases); err == nil {
 				err = r.checkIgnore(op.Put)
 			}
 		case op.Delete != nil:
@@ -179,8 +179,10 @@ func (s *Store) runTxn(req *TxnRequest, path []bool, leases Leases, ranges bool)
 	for _, op := range req.branch(ok) {
 		var out OpResult
 		switch {
-		case op.Range != nil && ranges:
-			out.Range = s.reader().mustRange(op.Range)
+		case op.Range != nil:
+			if ranges {
+				out.Range = s.reader().mustRange(op.Range)
+			}
 		case op.Put != nil:
 			out.Put = s.put(op.Put, leases)
 		case op.Delete != nil:

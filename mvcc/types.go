@@ -35,6 +35,7 @@ var (
 	ErrCompacted       = errors.New("mvcc: required revision has been compacted")
 	ErrFutureRevision  = errors.New("mvcc: required revision is a future revision")
 	ErrKeyNotFound     = errors.New("mvcc: key not found") // a put with IgnoreValue or IgnoreLease of a missing key
+	ErrEmptyKey        = errors.New("mvcc: the key of a put is empty; use a key of at least one byte")
 	ErrLeaseNotFound   = errors.New("mvcc: requested lease not found")
 	ErrWatcherRange    = errors.New("mvcc: watcher range is empty")
 	ErrDuplicateWatch  = errors.New("mvcc: duplicate watch ID provided on the WatchStream")
@@ -191,6 +192,8 @@ type TxnResult struct {
 // A key argument is valid only during the call, and must be copied to be kept. A put that doesn't
 // change a key's lease calls neither Attach nor Detach. A put that does change it calls Detach before
 // Attach.
+//
+// Leases may be nil if no key has a lease. A write that must call a nil Leases panics, and leaves the store unusable.
 type Leases interface {
 	Exists(id int64) bool
 	Attach(id int64, key []byte)
