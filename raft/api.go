@@ -16,7 +16,8 @@ const (
 	Leader
 )
 
-// Config holds the settings of a Node, which cannot change after New. All limits must be positive.
+// Config holds the settings of a Node, which cannot change after New. All limits must be positive,
+// except those on proposals.
 type Config struct {
 	ID          NodeID
 	Incarnation Incarnation
@@ -85,6 +86,16 @@ type Config struct {
 	// lagging followers. memory.go describes the bound on all entries in memory.
 	TailBytesMax   int
 	TailEntriesMax int
+
+	// EntryBytesMax and ConfigurationBytesMax make the leader refuse a proposal that the driver could not send or store,
+	// with ErrTooLarge. They don't apply to entries from the disk or from peers. 0 means no limit. Packages transport
+	// and wal have constants with these names.
+	//
+	// EntryBytesMax bounds each command. ConfigurationBytesMax bounds the encoded configuration, with room reserved for
+	// a lineage and for at least 64 bytes of context. A change that doesn't increase that size is always allowed, so
+	// that an oversized configuration can shrink.
+	EntryBytesMax         int
+	ConfigurationBytesMax int
 }
 
 // DiskState is the durable state that a member finds at startup. For a new member, all fields are
@@ -214,7 +225,7 @@ type Loaded struct {
 type ConfigChange struct {
 	// Set lists the members to add or update. The Node ignores their OldVoter and Leaving fields, which it
 	// manages itself. If Member.Incarnation, the ID of the member's disk, is 0, the current value is kept. A
-	// voter's incarnation cannot be changed.
+	// voter's incarnation cannot be changed. If Member.Address is empty, the current address is kept.
 	Set []Member
 	// Remove removes members.
 	Remove []NodeID
@@ -238,6 +249,8 @@ var (
 	// ErrOverloaded means that Config.UncommittedBytesMax has been reached. The caller may retry
 	// later.
 	ErrOverloaded = errors.New("raft: too much uncommitted data")
+	// ErrTooLarge means that a proposal exceeds Config.EntryBytesMax or ConfigurationBytesMax.
+	ErrTooLarge = errors.New("raft: proposal is too large")
 	// ErrConfigPending means that another membership change is in progress. Only one is allowed at
 	// a time (thesis §4.1).
 	ErrConfigPending = errors.New("raft: a configuration change is in progress")

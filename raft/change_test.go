@@ -90,6 +90,9 @@ func changedRows(now *Configuration, ch *ConfigChange) (map[NodeID]Member, bool)
 	for _, m := range ch.Set {
 		named[m.ID]++
 		old, known := rows[m.ID]
+		if m.Address == "" {
+			m.Address = old.Address
+		}
 		if known && m.Incarnation == 0 {
 			m.Incarnation = old.Incarnation
 		}
@@ -134,7 +137,7 @@ func drawPlain(t *rapid.T) Configuration {
 
 func drawMember(t *rapid.T, id NodeID) Member {
 	return Member{ID: id, Voter: rapid.Bool().Draw(t, "voter"), Joining: rapid.IntRange(0, 3).Draw(t, "joining") == 0,
-		Incarnation: Incarnation(rapid.IntRange(0, 2).Draw(t, "incarnation"))}
+		Incarnation: Incarnation(rapid.IntRange(0, 2).Draw(t, "incarnation")), Address: rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "address")}
 }
 
 func drawChange(t *rapid.T) (ch ConfigChange) {

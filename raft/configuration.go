@@ -3,13 +3,14 @@ package raft
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"sort"
 )
 
 // Size limits of a Configuration. They are checked when a configuration is proposed and, before
-// memory is allocated, when one is decoded. Storage and transport may have lower limits, which the driver must
-// check before it proposes a change: see wal.ConfigurationFits and transport.SnapshotMetaBytesMax.
+// memory is allocated, when one is decoded. Storage and transport may have lower limits: see
+// Config.ConfigurationBytesMax.
 const (
 	MembersMax      = 256
 	AddressBytesMax = 8 << 10
@@ -77,6 +78,17 @@ func (c *Configuration) Check() error {
 	return nil
 }
 
+// contextBytesReserved is the least room that reservedBytes counts for a context, so that a removal with a request ID
+// as its context is possible at any size.
+const contextBytesReserved = 64
+
+// reservedBytes returns the size of c for Config.ConfigurationBytesMax. The size includes the longest lineage, which a
+// leader may add without a proposal.
+func (c Configuration) reservedBytes() int {
+	c.Lineage = Lineage{Index: math.MaxUint64, RevisionFloor: math.MaxUint64}
+	return len(AppendConfiguration(nil, c)) + max(contextBytesReserved-len(c.Context), 0)
+}
+
 func badConfiguration(why string) error { return fmt.Errorf("%w: %s", ErrBadConfiguration, why) }
 
 // change returns the final configuration that results from applying ch to c. c must not be joint.
@@ -116,7 +128,7 @@ func (ch *ConfigChange) distinct() bool {
 // set adds the member m to c, or replaces the member with the same ID. If m.Incarnation, the ID of the
 // member's disk, is 0, the existing value is kept. set refuses to change a voter's incarnation, because a new
 // disk lacks the votes and entries on which earlier quorums relied. The voter must be demoted to learner
-// first.
+// first. An empty m.Address also keeps the existing value.
 func (c *Configuration) set(m Member) error {
 	m.OldVoter, m.Leaving = false, false
 	k, found := slices.BinarySearchFunc(c.Members, m.ID, func(m Member, id NodeID) int {
@@ -127,6 +139,7 @@ func (c *Configuration) set(m Member) error {
 		return nil
 	}
 	old := c.Members[k]
+	m.Address = cmp.Or(m.Address, old.Address)
 	if m.Incarnation == 0 {
 		m.Incarnation = old.Incarnation
 	}

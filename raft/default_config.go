@@ -11,7 +11,8 @@ import "math/rand/v2"
 //
 // Config.Rand is seeded from the arguments, so members choose different timeouts and a run is reproducible.
 // Config.Nonce and Config.Lineages, which enable the detection of lost data, are left unset, because both
-// need support from the driver.
+// need support from the driver. So are Config.EntryBytesMax and ConfigurationBytesMax, which the driver should set to
+// the limits of its transport and storage.
 func DefaultConfig(id NodeID, incarnation Incarnation, boot uint64) Config {
 	return Config{
 		ID: id, Incarnation: incarnation, Boot: boot,

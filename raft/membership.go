@@ -18,7 +18,7 @@ func (n *Node) ConfigurationAt(i Index) ConfigAt { return n.configs.at(i) }
 //
 // Errors: ErrNotLeader, ErrTransferring, ErrNotReady (the leader has not yet committed an entry in
 // its term, as the 2015 correction to thesis §4.1 requires), ErrConfigPending, ErrBadConfiguration,
-// ErrLearnerNotCaughtUp.
+// ErrLearnerNotCaughtUp, ErrTooLarge.
 func (n *Node) ProposeConfig(ch ConfigChange) (EntryID, error) {
 	if err := n.mayChangeConfig(); err != nil {
 		return EntryID{}, err
@@ -36,6 +36,10 @@ func (n *Node) ProposeConfig(ch ConfigChange) (EntryID, error) {
 	}
 	if err := next.Check(); err != nil {
 		return EntryID{}, err
+	}
+	if size, limit := next.reservedBytes(), n.cfg.ConfigurationBytesMax; limit > 0 && size > max(limit, now.reservedBytes()) {
+		return EntryID{}, fmt.Errorf("%w: the configuration needs %d bytes, and Config.ConfigurationBytesMax is %d; use fewer members, shorter addresses or a shorter context",
+			ErrTooLarge, size, limit)
 	}
 	return n.appendConfig(next), nil
 }

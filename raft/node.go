@@ -107,6 +107,8 @@ func (c *Config) check() error {
 		return errors.New("raft: Config.ElectionSpreadTicks is negative")
 	case c.PeerClosedTicks < 0:
 		return errors.New("raft: Config.PeerClosedTicks is negative")
+	case c.EntryBytesMax < 0 || c.ConfigurationBytesMax < 0:
+		return errors.New("raft: Config.EntryBytesMax or ConfigurationBytesMax is negative; use 0 for no limit")
 	case min(c.MessageEntriesMax, c.MessageBytesMax, c.InflightMessagesMax, c.InflightBytesMax,
 		c.UncommittedBytesMax, c.TailBytesMax, c.TailEntriesMax) <= 0:
 		return errors.New("raft: all limits in Config must be positive")

@@ -1,6 +1,9 @@
 package raft
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // Propose appends one entry per element of data and returns the ID of the first; the others have
 // consecutive indexes. data must not be empty, and must not be modified afterwards. A proposal has
@@ -10,7 +13,7 @@ import "slices"
 // Propose appends only to the in-memory log. The next Output replicates and persists all proposals
 // since the previous Output as a batch.
 //
-// Errors: ErrNotLeader, ErrTransferring, ErrOverloaded.
+// Errors: ErrNotLeader, ErrTransferring, ErrOverloaded, ErrTooLarge.
 func (n *Node) Propose(data [][]byte) (EntryID, error) {
 	if len(data) == 0 {
 		panic("raft: Propose without data")
@@ -22,6 +25,11 @@ func (n *Node) Propose(data [][]byte) (EntryID, error) {
 		return EntryID{}, ErrTransferring
 	case max(n.leaderState.uncommittedBytes, n.writer.waitingBytes) >= n.cfg.UncommittedBytesMax:
 		return EntryID{}, ErrOverloaded
+	}
+	for _, d := range data {
+		if limit := n.cfg.EntryBytesMax; limit > 0 && len(d) > limit {
+			return EntryID{}, fmt.Errorf("%w: a command has %d bytes, and Config.EntryBytesMax is %d; split the command", ErrTooLarge, len(d), limit)
+		}
 	}
 	first := EntryID{Term: n.term, Index: n.log.last() + 1}
 	for _, d := range data {

@@ -23,6 +23,10 @@ const entryHeaderBytes = 17
 // EntriesMax bounds the entries of one message.
 const EntriesMax = 1 << 16
 
+// EntryBytesMax bounds the data of an entry, so that a message with that entry fits in a frame. A driver sets
+// [raft.Config.EntryBytesMax] to at most this value.
+const EntryBytesMax = 64<<20 - 512
+
 func appendEntries(dst []byte, prev raft.EntryID, entries []raft.Entry) []byte {
 	if len(entries) > EntriesMax {
 		panic(fmt.Sprintf("transport: %d entries in a message, at most %d fit", len(entries), EntriesMax))
