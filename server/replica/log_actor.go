@@ -208,7 +208,10 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 	// Keep at least the last ev.Keep bytes of the log, so that frequent snapshots under light load don't discard
 	// entries that a briefly absent follower needs.
 	first := min(ev.First, l.wal.NewestFrom(ev.Keep), max(ev.CatchUp, l.wal.NewestFrom(ev.CatchUpBytes)))
-	if err := l.wal.Compact(ev.Oldest, first); err != nil {
+	// A member that has joined doesn't know the initial configuration, so its snapshot from before the first
+	// configuration entry lists no members. A founding member's WAL refuses that snapshot, and keeps the few entries.
+	memberless := len(ev.Oldest.Config.Config.Members) == 0
+	if err := l.wal.Compact(ev.Oldest, first); err != nil && !(memberless && errors.Is(err, wal.ErrInvalid)) {
 		return err
 	}
 	l.wal.CountFrom(ev.Meta.Last.Index)

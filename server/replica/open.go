@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -250,6 +251,8 @@ func raftConfig(cfg *Config, rec *wal.Recovered) raft.Config {
 		InflightMessagesMax: cfg.InflightMessagesMax, InflightBytesMax: cfg.InflightBytesMax,
 		UncommittedBytesMax: cfg.UncommittedBytesMax, ReadTimeoutTicks: cfg.RequestTimeoutTicks,
 		TailBytesMax: cfg.TailBytesMax, TailEntriesMax: cfg.TailEntriesMax,
+		// The limits on requests and batches, and configFits, are stricter than these limits.
+		EntryBytesMax: transport.EntryBytesMax, ConfigurationBytesMax: wal.ConfigurationBytesMax,
 	}
 }
 
