@@ -14,21 +14,26 @@ import (
 // result is the outcome of a request: the counter's value, a redirect, or an error.
 type result struct {
 	value  uint64
-	leader raft.NodeID
+	leader string // host:port
 	err    error
 }
 
-var errUnknown = errors.New("leadership was lost; the increment may or may not be applied")
+var errUnknown = errors.New("leadership was lost; the request may or may not be applied")
 
 // increment proposes a command. member.apply replies once the entry is committed.
 func (m *member) increment(reply chan<- result) {
 	id, err := m.node.Propose([][]byte{[]byte("increment")})
+	m.await(id, err, reply)
+}
+
+// await registers an accepted proposal, or replies to a refused proposal.
+func (m *member) await(id raft.EntryID, err error, reply chan<- result) {
 	switch {
 	case err == nil:
 		// The key includes the term, since another leader may put another entry at this index.
-		m.increments[id] = reply
-	case errors.Is(err, raft.ErrNotLeader) && m.node.Leader() != 0:
-		reply <- result{leader: m.node.Leader()}
+		m.proposals[id] = reply
+	case errors.Is(err, raft.ErrNotLeader) && m.address(m.node.Leader()) != "":
+		reply <- result{leader: m.address(m.node.Leader())}
 	default:
 		reply <- result{err: err}
 	}
@@ -59,7 +64,7 @@ func (m *member) confirmReads(ready raft.ReadReady) {
 	}
 }
 
-// finishRequests replies to the reads that are ready, and to the increments whose outcome
+// finishRequests replies to the reads that are ready, and to the proposals whose outcome
 // this member may never learn.
 func (m *member) finishRequests() {
 	m.reads = slices.DeleteFunc(m.reads, func(r *read) bool {
@@ -70,9 +75,13 @@ func (m *member) finishRequests() {
 		return true
 	})
 	if m.node.Role() != raft.Leader {
-		for id, reply := range m.increments {
+		if m.changing != nil {
+			m.changing <- result{err: errUnknown}
+			m.changing = nil
+		}
+		for id, reply := range m.proposals {
 			reply <- result{err: errUnknown}
-			delete(m.increments, id)
+			delete(m.proposals, id)
 		}
 	}
 }
@@ -82,6 +91,9 @@ func (m *member) serveClients(address net.Addr) func(net.Conn) {
 	mux := http.NewServeMux()
 	mux.Handle("POST /counter", m.endpoint(m.increment))
 	mux.Handle("GET /counter", m.endpoint(m.get))
+	mux.Handle("POST /members/{id}/add", m.changeEndpoint(add))
+	mux.Handle("POST /members/{id}/promote", m.changeEndpoint(promote))
+	mux.Handle("POST /members/{id}/remove", m.changeEndpoint(remove))
 	conns := connListener{address, make(chan net.Conn)}
 	go func() { log.Fatal(http.Serve(conns, mux)) }()
 	return func(conn net.Conn) { conns.accepted <- conn }
@@ -93,10 +105,12 @@ func (m *member) endpoint(request func(chan<- result)) http.HandlerFunc {
 		reply := make(chan result, 1) // buffered, so that the event loop never waits for a client
 		m.inbox <- func() { request(reply) }
 		switch res := <-reply; {
-		case res.leader != 0:
-			http.Redirect(w, r, "http://"+m.address(res.leader)+r.URL.Path, http.StatusTemporaryRedirect)
+		case res.leader != "":
+			http.Redirect(w, r, "http://"+res.leader+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 		case errors.Is(res.err, errUnknown):
 			http.Error(w, res.err.Error(), http.StatusGatewayTimeout)
+		case errors.Is(res.err, raft.ErrBadConfiguration), errors.Is(res.err, raft.ErrTooLarge):
+			http.Error(w, res.err.Error(), http.StatusBadRequest)
 		case res.err != nil:
 			http.Error(w, res.err.Error(), http.StatusServiceUnavailable)
 		default:

@@ -132,6 +132,53 @@ func TestFollowerCatchesUpFromTheWAL(t *testing.T) {
 	}
 }
 
+// change repeats a request until it succeeds or is rejected.
+func (c *cluster) change(i int, path string, want int) {
+	c.t.Helper()
+	status, unknown := 0, false
+	poll.Until(c.t, path, func() bool {
+		_, status = c.requestPath("POST", i, path)
+		unknown = unknown || status == http.StatusGatewayTimeout
+		return status == http.StatusOK || status == http.StatusBadRequest
+	})
+	if status != want && !unknown {
+		c.t.Fatalf("%.50s: status %d, want %d", path, status, want)
+	}
+}
+
+// TestReplaceTheLeader adds and promotes a member while a follower is down, and removes the leader. After a restart,
+// the quorum needs the new member, whose address only the configuration has.
+func TestReplaceTheLeader(t *testing.T) {
+	t.Parallel()
+	for _, snapshotEvery := range []int{1, 1000} {
+		c := startCluster(t, snapshotEvery)
+		leader := c.leader()
+		stays, absent := (leader+1)%3, (leader+2)%3
+		c.get(absent)
+		c.kill(absent)
+		c.change(stays, "/members/4/add", http.StatusBadRequest)
+		c.change(stays, "/members/4/add?address=127.0.0.1:"+strings.Repeat("0", 5000)+strings.Split(c.addresses[3], ":")[1], http.StatusBadRequest)
+		c.change(stays, "/members/1/add?address="+c.addresses[3], http.StatusBadRequest)
+		c.change(stays, "/members/4/promote", http.StatusBadRequest)
+
+		c.change(stays, "/members/4/add?address="+c.addresses[3], http.StatusOK)
+		c.start(3)
+		c.change(stays, "/members/4/promote", http.StatusOK)
+		c.change(stays, "/members/"+strconv.Itoa(leader+1)+"/remove", http.StatusOK)
+		c.kill(0, 1, 2, 3)
+		c.start(stays, 3)
+		c.change(3, "/counter", http.StatusOK)
+
+		// The new member has the longer log, so the absent member must elect a leader that it doesn't know.
+		c.kill(stays, 3)
+		c.start(absent, 3)
+		if c.get(absent) == 0 {
+			t.Error("the increment is lost")
+		}
+		c.kill(absent, 3)
+	}
+}
+
 // history records the responses to increments. A lost increment shows as a value that is
 // returned again, and a stale read as a value below an earlier response.
 type history struct {
@@ -189,17 +236,17 @@ type cluster struct {
 	dir           string
 	snapshotEvery int
 	addresses     []string
-	running       [3]*exec.Cmd
-	output        [3]proc.Output
+	running       [4]*exec.Cmd
+	output        [4]proc.Output
 }
 
 func startCluster(t *testing.T, snapshotEvery int) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), snapshotEvery: snapshotEvery}
-	for range 3 {
+	for range c.running {
 		c.addresses = append(c.addresses, proc.UnusedAddress(t))
 	}
 	t.Cleanup(func() {
-		c.kill(0, 1, 2)
+		c.kill(0, 1, 2, 3)
 		for i := range c.output {
 			if out := c.output[i].String(); t.Failed() || strings.Contains(out, "panic") || strings.Contains(out, "DATA RACE") {
 				t.Errorf("output of member %d:\n%s", i+1, out)
@@ -214,7 +261,7 @@ func (c *cluster) dataDir(i int) string { return filepath.Join(c.dir, strconv.It
 
 func (c *cluster) command(i int, dir string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], "-id", strconv.Itoa(i+1), "-dir", dir,
-		"-members", strings.Join(c.addresses, ","), "-snapshot-every", strconv.Itoa(c.snapshotEvery))
+		"-members", strings.Join(c.addresses[:max(3, i+1)], ","), "-join="+strconv.FormatBool(i >= 3), "-snapshot-every", strconv.Itoa(c.snapshotEvery))
 	cmd.Env = append(os.Environ(), "COUNTER_TEST_MEMBER=1")
 	cmd.Stdout, cmd.Stderr = &c.output[i], &c.output[i]
 	cmd.SysProcAttr = platform.ChildAttributes(syscall.SIGKILL)
@@ -251,7 +298,11 @@ const (
 )
 
 func (c *cluster) request(method string, i int) (value uint64, status int) {
-	request, err := http.NewRequest(method, "http://"+c.addresses[i]+"/counter", nil)
+	return c.requestPath(method, i, "/counter")
+}
+
+func (c *cluster) requestPath(method string, i int, path string) (value uint64, status int) {
+	request, err := http.NewRequest(method, "http://"+c.addresses[i]+path, nil)
 	if err != nil {
 		panic(err)
 	}

@@ -22,6 +22,7 @@ func main() {
 	id := flag.Int("id", 0, "this member's position in -members, from 1")
 	dir := flag.String("dir", "", "this member's data directory")
 	members := flag.String("members", "", "comma-separated host:port of every member, in the same order on all of them")
+	join := flag.Bool("join", false, "at the first start, join a running cluster instead of founding one")
 	snapshotEvery := flag.Uint64("snapshot-every", 1000, "take a snapshot and truncate the WAL after this many entries")
 	flag.Parse()
 	addresses := strings.Split(*members, ",")
@@ -29,8 +30,8 @@ func main() {
 		log.Fatal("need -members, an -id within it, -dir, and a positive -snapshot-every; see -help")
 	}
 	m := &member{
-		id: raft.NodeID(*id), addresses: addresses, snapshotEvery: raft.Index(*snapshotEvery),
-		inbox: make(chan func(), 256), increments: map[raft.EntryID]chan<- result{},
+		id: raft.NodeID(*id), addresses: addresses, join: *join, snapshotEvery: raft.Index(*snapshotEvery),
+		inbox: make(chan func(), 256), proposals: map[raft.EntryID]chan<- result{},
 	}
 	log.SetPrefix(fmt.Sprintf("member %d: ", *id))
 	log.Fatal(m.start(*dir))
@@ -38,7 +39,7 @@ func main() {
 
 // start recovers the member and runs it. It returns only if the member has failed.
 func (m *member) start(dir string) error {
-	listener, err := net.Listen("tcp", m.address(m.id))
+	listener, err := net.Listen("tcp", m.addresses[m.id-1])
 	if err != nil {
 		return err
 	}
@@ -50,5 +51,3 @@ func (m *member) start(dir string) error {
 	}
 	return m.run()
 }
-
-func (m *member) address(id raft.NodeID) string { return m.addresses[id-1] }

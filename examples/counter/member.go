@@ -16,7 +16,8 @@ import (
 type member struct {
 	// These fields are set at startup, and any goroutine may use them.
 	id            raft.NodeID
-	addresses     []string
+	addresses     []string // from -members; the configuration takes precedence
+	join          bool
 	snapshotEvery raft.Index
 	incarnation   raft.Incarnation
 	boot          uint64
@@ -30,7 +31,8 @@ type member struct {
 	counter      uint64            // the state machine
 	applied      raft.SnapshotMeta // the last entry applied to counter, and the configuration there
 	lastSnapshot raft.EntryID      // the snapshot that the WAL continues
-	increments   map[raft.EntryID]chan<- result
+	proposals    map[raft.EntryID]chan<- result
+	changing     chan<- result // waits for the final configuration of a membership change; or nil
 	reads        []*read
 }
 
@@ -127,7 +129,7 @@ func (m *member) handle(out raft.Output) error {
 	for _, ready := range out.Reads {
 		m.confirmReads(ready)
 	}
-	return report(out.Events)
+	return m.report(out.Events)
 }
 
 // apply is the state machine. It must give the same result on every member.
@@ -135,9 +137,9 @@ func (m *member) apply(e raft.Entry) error {
 	switch e.Type {
 	case raft.EntryCommand: // "increment" is the only command
 		m.counter++
-		if reply, ok := m.increments[e.ID()]; ok {
+		if reply, ok := m.proposals[e.ID()]; ok {
 			reply <- result{value: m.counter}
-			delete(m.increments, e.ID())
+			delete(m.proposals, e.ID())
 		}
 	case raft.EntryConfig: // a snapshot records the configuration at its last entry
 		config, err := raft.DecodeConfiguration(e.Data)
@@ -145,17 +147,23 @@ func (m *member) apply(e raft.Entry) error {
 			return err
 		}
 		m.applied.Config = raft.ConfigAt{At: e.ID(), Config: config}
+		m.finishChange(m.applied.Config)
 	}
 	m.applied.Last = e.ID()
 	return nil
 }
 
-// report logs the main events. It returns an error if Raft has halted.
-func report(events []raft.Event) error {
+// report logs the main events, and follows changes of membership. It returns an error if Raft has halted.
+func (m *member) report(events []raft.Event) error {
 	for _, e := range events {
 		switch e.Kind {
-		case raft.EventBecameLeader, raft.EventBecameFollower, raft.EventSnapshotInstalled:
+		case raft.EventBecameLeader, raft.EventBecameFollower:
 			log.Print(e)
+		case raft.EventConfigAppended, raft.EventConfigCommitted, raft.EventConfigRolledBack, raft.EventSnapshotInstalled:
+			log.Print(e)
+			if err := m.updatePeers(); err != nil {
+				return err
+			}
 		case raft.EventConflict:
 			return fmt.Errorf("the leader's log contradicts committed entries, so disks have lost data: %v", e)
 		}

@@ -21,11 +21,7 @@ func (m *member) connect(listener net.Listener, serveHTTP func(net.Conn)) (err e
 	if err != nil {
 		return err
 	}
-	var peers []tcp.Peer
-	for i, address := range m.addresses {
-		peers = append(peers, tcp.Peer{ID: raft.NodeID(i + 1), URLs: []string{"http://" + address}})
-	}
-	if err := m.peers.SetPeers(peers); err != nil {
+	if err := m.updatePeers(); err != nil {
 		return err
 	}
 	return m.peers.Serve(listener)

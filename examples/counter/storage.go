@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -42,19 +43,21 @@ func (m *member) recover(dir string) (err error) {
 			return err
 		}
 	}
-	if n := len(m.applied.Config.Config.Members); n != len(m.addresses) {
-		return fmt.Errorf("the cluster was created with %d members, but -members lists %d", n, len(m.addresses))
-	}
 	log.Printf("recovered: snapshot at index %d, WAL up to index %d", m.lastSnapshot.Index, recovered.Last)
-	m.node, err = raft.New(raft.DefaultConfig(m.id, m.incarnation, m.boot), recovered.DiskState(m.applied))
+	config := raft.DefaultConfig(m.id, m.incarnation, m.boot)
+	config.EntryBytesMax, config.ConfigurationBytesMax = transport.EntryBytesMax, wal.ConfigurationBytesMax
+	m.node, err = raft.New(config, recovered.DiskState(m.applied))
 	return err
 }
 
-// bootstrap creates the WAL of a new member. All members start with the same configuration.
+// bootstrap creates the WAL of a new member. All founding members start with the same
+// configuration. A joining member starts with none, and receives it from the leader.
 func (m *member) bootstrap(options wal.Options) error {
 	var config raft.Configuration
-	for i := range m.addresses {
-		config.Members = append(config.Members, raft.Member{ID: raft.NodeID(i + 1), Voter: true})
+	if !m.join {
+		for i, address := range m.addresses {
+			config.Members = append(config.Members, raft.Member{ID: raft.NodeID(i + 1), Voter: true, Address: address})
+		}
 	}
 	// A member that loses its directory returns with a new incarnation. Peers that know
 	// the old incarnation then ignore its votes, which could contradict earlier ones.
