@@ -82,7 +82,9 @@ func (l *Log) usable() error {
 // [ErrFailed].
 func (l *Log) fail(err error) error {
 	if l.failed == nil {
-		l.failed = fmt.Errorf("%w: %w", ErrFailed, err)
+		if l.failed = err; !errors.Is(err, ErrFailed) {
+			l.failed = fmt.Errorf("%w: %w", ErrFailed, err)
+		}
 	}
 	return l.failed
 }

@@ -82,12 +82,21 @@ type superWriter struct {
 
 func (w *superWriter) step() (done bool, err error) {
 	if w.at%2 == 1 {
-		err = w.file.SyncData()
+		err = syncSuper(w.file)
 	} else {
 		err = writeSuperBlock(w.file, &w.super, uint32(w.super.version%2)+uint32(w.at), w.block)
 	}
 	w.at++
 	return w.at == 4, err
+}
+
+// syncSuper syncs the superblock file. Its error matches [ErrFailed] even if the disk is full, because callers retry
+// after other errors of a full disk.
+func syncSuper(f vfs.File) error {
+	if err := f.SyncData(); err != nil {
+		return fmt.Errorf("%w: %w", ErrFailed, err)
+	}
+	return nil
 }
 
 // writeSuperBlock writes one copy of s to the given block. buf is scratch space of blockBytes bytes.
@@ -113,7 +122,7 @@ func writeSuper(f vfs.File, s superblock) error {
 // s may exist only in the page cache, and then rewrites the given corrupt or stale blocks. Blocks other than
 // the two that hold s are skipped, since the next version will overwrite them.
 func repairSuper(f vfs.File, s *superblock, blocks ...uint32) error {
-	if err := f.SyncData(); err != nil {
+	if err := syncSuper(f); err != nil {
 		return err
 	}
 	buf := make([]byte, blockBytes)
@@ -124,7 +133,7 @@ func repairSuper(f vfs.File, s *superblock, blocks ...uint32) error {
 		if err := writeSuperBlock(f, s, block, buf); err != nil {
 			return err
 		}
-		if err := f.SyncData(); err != nil {
+		if err := syncSuper(f); err != nil {
 			return err
 		}
 	}

@@ -52,9 +52,11 @@ func HistoryOf(st *raft.Status) *History {
 	config := &st.Config.Config
 	h := &History{
 		Disk: Disk{st.ID, st.Incarnation}, Lineage: config.Lineage.ID, LineageIndex: config.Lineage.Index, Established: st.Lineage() != 0,
-		Forced: config.Lineage.Origin == raft.Forced, Restored: st.Config.At.Index == 0 && st.First > 1, Halted: st.Conflict != 0,
+		Forced: config.Lineage.Origin == raft.Forced, Halted: st.Conflict != 0,
 		Commit: raft.EntryID{Term: st.CommitTerm, Index: st.Commit}, Stamps: st.Stamps.UpTo(st.Commit).Newest(stampsMax),
 	}
+	// A disk that has lost its superblock and its snapshots has no configuration at all.
+	h.Restored = st.Config.At.Index == 0 && len(config.Members) > 0 && st.First > 1
 	if h.Restored {
 		h.RevisionFloor = config.Lineage.RevisionFloor
 	}

@@ -112,6 +112,10 @@ func (r *rejoin) prepare() error {
 	if _, err := LoadNote(r.fs, r.readmissionPath(), &r.note); err != nil {
 		return err
 	}
+	if r.note.Accepted {
+		// The WAL that an interrupted rejoin has created is damaged too. The same request would keep that WAL.
+		r.note.Accepted, r.note.Incarnation = false, r.cfg.Rand.Uint64()|1
+	}
 	// If the data directory is empty, write readmissionFile now. The file shows that this member belongs to a
 	// cluster, and keeps a later start from bootstrapping a new one.
 	if r.empty() {

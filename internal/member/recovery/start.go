@@ -113,6 +113,9 @@ func (s *starter) recover() error {
 		err = s.open()
 	}
 	for recoveries := 0; recoveries < recoveriesMax && (replica.Forgetful(err) || errors.Is(err, errBootstrapped)); err = s.open() {
+		if errors.Is(err, wal.ErrFailed) {
+			return err // a sync may have failed while the WAL was closed, and a repair would sync that file again
+		}
 		if len(s.set.Others) > 0 {
 			err = s.repairOrRejoin(err)
 		} else {

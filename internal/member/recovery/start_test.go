@@ -22,6 +22,86 @@ func TestFailedSyncEndsTheStart(t *testing.T) {
 	}
 }
 
+// Some file systems report a full disk only at a sync. A start that goes on to a repair, or waits for space, must not sync
+// the superblock again.
+func TestNoStartRepeatsAFailedSync(t *testing.T) {
+	intact := committed(foundedLog(7))
+	covered, noSnapshot := intact, intact
+	covered.snapshots, covered.badEntries = []raft.Index{8}, []raft.Index{4}
+	noSnapshot.start = 8
+	for name, own := range map[string]storedMember{"intact": intact, "covered damage": covered, "no snapshot": noSnapshot} {
+		stored := own.store(t, 1)
+		if err := stored.MkdirAll("/data/set-aside/1"); err != nil {
+			t.Fatal(err)
+		}
+		for n, syncs := 1, 0; syncs >= n-1; n++ {
+			fs := stored.Clone()
+			syncs = 0
+			fs.SetInjector(func(op disk.Op) (f disk.Fault) {
+				if op.Kind == disk.OpSync && op.Name == "/data/super" {
+					if syncs++; syncs == n {
+						f.Err = disk.ErrNoSpace
+					}
+				}
+				return f
+			})
+			_, err := newRepairHost(t, []storedMember{intact}).start(fs)
+			if syncs == 0 || syncs > n || syncs == n && !errors.Is(err, wal.ErrFailed) {
+				t.Errorf("%s: sync %d fails; Start synced %d times and returned %v", name, n, syncs, err)
+			}
+		}
+	}
+}
+
+// readmittingHost has a quorum, which grants each request to rejoin.
+type readmittingHost struct{ *repairHost }
+
+func (readmittingHost) Readmit(string, Readmission) error { return nil }
+
+func (h readmittingHost) Members(string) (Roster, error) {
+	peer := h.peers["http://n2"]
+	return Roster{Cluster: peer.cluster, History: peer.history, Members: []ListedMember{{ID: 1, PeerURLs: []string{"http://n1"}}}}, nil
+}
+
+func mustRejoin(t *testing.T, fs disk.FS) *Started {
+	t.Helper()
+	host := readmittingHost{newRepairHost(t, []storedMember{committed(foundedLog(7))})}
+	started, err := Start(host, Settings{URLs: []string{"http://n1"}, Others: []string{"http://n2"}}, repairConfig(fs, 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := started.Replica.Close(); err != nil || !started.Rejoined {
+		t.Fatalf("rejoined: %v; Close returned %v", started.Rejoined, err)
+	}
+	return started
+}
+
+// A compacted log without any configuration must not be taken for a restored backup.
+func TestRejoinWithoutSuperblockAndSnapshots(t *testing.T) {
+	own := committed(foundedLog(7))
+	own.start = 8
+	fs := own.store(t, 1)
+	if err := fs.Delete("/data/super"); err != nil {
+		t.Fatal(err)
+	}
+	mustRejoin(t, fs)
+}
+
+func TestInterruptedRejoinWithDamagedNewWAL(t *testing.T) {
+	fs := disk.NewMem()
+	accepted := readmission{Readmission: Readmission{Member: 1, Incarnation: 99}, Cluster: repairConfig(fs, 1).Cluster, Asked: true, Accepted: true, Aside: 1}
+	if err := errors.Join(fs.MkdirAll("/data"), SaveNote(fs, "/data/"+readmissionFile, accepted)); err != nil {
+		t.Fatal(err)
+	}
+	mustRejoin(t, fs)
+	if err := errors.Join(SaveNote(fs, "/data/"+readmissionFile, accepted), fs.Delete("/data/0000000000000001.wal")); err != nil {
+		t.Fatal(err)
+	}
+	if got := mustRejoin(t, fs).Replica.Recovered().Incarnation; got == 99 {
+		t.Errorf("the member has kept the ID of its damaged WAL")
+	}
+}
+
 // One failed read must not make a member wait, or ask for a rejoin.
 func TestTransientReadErrorNeedsNoPeers(t *testing.T) {
 	own := committed(foundedLog(7))

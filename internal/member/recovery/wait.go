@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // retry calls try() until it succeeds, and logs the given message between attempts. It gives up once the total time
@@ -42,11 +43,11 @@ func (s *starter) waitForOperator(c reason.Condition) error {
 
 // retryWhileDiskFull calls step(), and retries for as long as it fails because the disk is full. It retries only if
 // this member is rejoining or has old data in setAsideDir, because an operator can then free space by deleting the
-// old data.
+// old data. A failed sync (wal.ErrFailed) is never retried, even if a full disk has caused it.
 func (s *starter) retryWhileDiskFull(step func() error) error {
 	for {
 		err := step()
-		if !errors.Is(err, disk.ErrNoSpace) || !s.result.Rejoined && !s.hasSetAside() {
+		if !errors.Is(err, disk.ErrNoSpace) || errors.Is(err, wal.ErrFailed) || !s.result.Rejoined && !s.hasSetAside() {
 			return err
 		}
 		text := fmt.Sprintf("the disk is full, and set-aside data is never deleted automatically; free some space, or run: holdfast set-aside delete %s", s.dirArguments())
