@@ -54,7 +54,7 @@ func (d *Dir) Receive(in Incoming) (*Receiver, error) {
 	}
 	r.file = f
 	if err := r.resume(); err != nil {
-		_ = f.Close()
+		_ = r.Close()
 		return nil, err
 	}
 	return r, nil
@@ -62,6 +62,11 @@ func (d *Dir) Receive(in Incoming) (*Receiver, error) {
 
 // resumeBytes is the read size for verifying the already transferred part of a file when a transfer resumes.
 const resumeBytes = 256 << 10
+
+// rewriteBytes is the length of the tail that a resumed transfer writes again. A sync may have failed before a process
+// could delete the file. The bytes since the previous sync then exist only in the page cache, and no later sync writes
+// them. The length suffices for chunks of up to syncBytes.
+const rewriteBytes = 2 * syncBytes
 
 // resume verifies the file left by an interrupted transfer, and truncates it after the last valid
 // header, block or footer.
@@ -76,6 +81,12 @@ func (r *Receiver) resume() error {
 		b := buffer[:min(int64(len(buffer)), size-at)]
 		if n, err := r.file.ReadAt(b, at); n < len(b) && err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("snapshot: read %s: %w", r.name, err)
+		}
+		if at+int64(len(b)) > size-rewriteBytes {
+			if _, err := r.file.WriteAt(b, at); err != nil {
+				return errors.Join(fmt.Errorf("snapshot: write %s: %w", r.name, err), r.Discard())
+			}
+			r.unsynced += int64(len(b))
 		}
 		at += int64(len(b))
 		if r.verifier.feed(b) != nil {
@@ -183,8 +194,8 @@ func (r *Receiver) checkIdentity() error {
 
 // Close stops the transfer and keeps the partial file, so that a later [Dir.Receive] can resume it.
 //
-// After a failed write or sync, Close deletes the file instead. A resumed transfer would read valid data from
-// the page cache and sync without an error, but could lose that data in the next power loss ("Can
+// After a failed write or sync, Close deletes the file instead. Its data may read back from the page cache and
+// sync without an error, and still be lost in the next power loss ("Can
 // Applications Recover from fsync Failures?", ATC '20).
 func (r *Receiver) Close() error {
 	if r.closed {

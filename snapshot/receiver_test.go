@@ -312,6 +312,40 @@ func TestReceiveAfterAFailedSync(t *testing.T) {
 	}
 }
 
+// A process may be killed between a failed sync and the removal of the file, or the removal may fail.
+func TestResumeAfterAFailedSync(t *testing.T) {
+	in, content := incoming(t, sampleRows(5000))
+	fs := disk.NewMem()
+	receive := func() error {
+		r, err := openDir(t, fs).Receive(in)
+		if err == nil {
+			err = r.Write(0, content)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = r.Finish()
+		return err
+	}
+	fs.SetInjector(func(op disk.Op) (f disk.Fault) {
+		if op.Kind == disk.OpSync || op.Kind == disk.OpRemove {
+			f.Err = disk.ErrIO
+		}
+		return f
+	})
+	if err := receive(); !errors.Is(err, disk.ErrIO) {
+		t.Fatalf("a failed sync went unnoticed: %v", err)
+	}
+	fs.SetInjector(nil)
+	if err := receive(); err != nil {
+		t.Fatal(err)
+	}
+	d := openDir(t, fs.Crash(rand.New(rand.NewPCG(1, 1)), disk.CrashOptions{DropAll: true}))
+	if _, err := load(d, in.Last, nil); err != nil {
+		t.Errorf("after a power loss: %v", err)
+	}
+}
+
 func TestReceiveFromAnyCluster(t *testing.T) {
 	in, content := incoming(t, sampleRows(0))
 	for anyCluster, want := range map[bool]error{false: ErrForeign, true: nil} {
