@@ -268,6 +268,24 @@ func TestDamageAfterCommitDelaysNoSnapshot(t *testing.T) {
 	}
 }
 
+// A repair may write the newest snapshot again, and then compact the log. That compaction repairs no later damage of the file.
+func TestCompactionKeepsDamageOfRewrittenSnapshot(t *testing.T) {
+	c := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotLogBytesMin = 64 << 10 })
+	l := c.leader()
+	for l.r.Core.snaps.newest.Last.Index == 0 {
+		l.mustPut("k", strings.Repeat("v", 3000))
+	}
+	core, out := l.r.Core, new(Output)
+	newest := core.snaps.newest
+	core.Step(damagedEvent{To: 1}, out)
+	core.snapshotWritten(newest, 1, nil, out)
+	core.Step(damagedEvent{Snapshot: newest.Last}, out)
+	core.Step(compactedEvent{Meta: newest, First: newest.Last.Index + 1}, out)
+	if !core.snaps.unfitToSend(core.applied) {
+		t.Errorf("the unreadable snapshot counts as repaired: %+v", out.Healed)
+	}
+}
+
 // A peer's snapshot takes the place of a log whose damaged part reached further, with entries
 // that were never committed. The member can send it at once.
 func TestInstalledSnapshotEndsDamage(t *testing.T) {

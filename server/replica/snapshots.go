@@ -190,7 +190,9 @@ func (c *Core) compacted(ev compactedEvent, out *Output) {
 	s := &c.snaps
 	s.compacting, c.log.stats = false, ev.Stats
 	if s.ready != nil && s.ready.meta.Last == ev.Meta.Last {
-		s.newest, s.bytes, s.damage.unreadable = ev.Meta, s.ready.bytes, false
+		// A file that has replaced the newest snapshot under the same name may have been found unreadable since.
+		s.damage.unreadable = s.damage.unreadable && ev.Meta.Last == s.newest.Last
+		s.newest, s.bytes = ev.Meta, s.ready.bytes
 		s.ready, s.retained = nil, ev.Retained
 	}
 	c.node.Compact(ev.Meta, ev.First)
