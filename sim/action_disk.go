@@ -19,6 +19,7 @@ var diskVerbs = []verb{
 	{"slowdisk", []param{pTarget, pMicros, pFor}, doSlowDisk, "adds the delay to each sync of a file or directory"},
 	{"hangsync", []param{pTarget, pFor}, doHangSync, "blocks the next WAL sync; kills the process after the duration"},
 	tearVerb,
+	trapVerb,
 }
 
 // doTrouble makes a disk return errors.

@@ -261,7 +261,8 @@ func doKillSync(w *World, a *Action) bool {
 	return true
 }
 
-// killAtDisk kills the process during a disk operation, restarts it, and cuts the power shortly after its recovery.
+// killAtDisk kills the process during a disk operation, and restarts it. For "killsync", it cuts the power shortly after
+// the recovery.
 func (n *Node) killAtDisk(where string) {
 	w, a := n.w, n.killAt
 	n.killAt = nil
@@ -269,6 +270,10 @@ func (n *Node) killAtDisk(where string) {
 	w.count.add("kills inside a disk operation")
 	n.kill()
 	w.faults.notifyClosed(n)
+	if a.Verb == "trap" {
+		w.faults.restartAfter(n, a.For)
+		return
+	}
 	restart := max(a.For, 1)
 	w.faults.restartAfter(n, restart)
 	life := n.life

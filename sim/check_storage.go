@@ -215,12 +215,16 @@ func (d *diskState) noteSnapshotName(old, name string) {
 // the snapshot covers.
 func (ck *nodeChecker) checkSnapshots(origin snapshotOrigin) {
 	n := ck.n
+	reported := n.disk.unreported[origin]
 	n.disk.unreported[origin] = ""
-	if n.damage.present || n.disk.errors > 0 {
-		return // the disk loses synced writes, or has returned an error
+	if n.damage.present {
+		return // the disk may lose synced writes
 	}
 	for _, name := range n.fs.Volatile() {
-		if strings.HasSuffix(name, ".snap") && !slices.Contains(n.disk.unreported[:], name) {
+		if n.disk.errors > 0 && name != reported {
+			continue // a failed attempt may have left the file
+		}
+		if path.Dir(name) == snapDir && strings.HasSuffix(name, ".snap") && !slices.Contains(n.disk.unreported[:], name) {
 			n.w.unsafe("S1 a reported snapshot is durable", uint8(n.id), "a snapshot was reported as %v, but a power loss could still lose %s", origin, name)
 		}
 	}

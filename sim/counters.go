@@ -74,7 +74,9 @@ func (c Counters) Print(w io.Writer) {
 func Marks() []string {
 	list := slices.Clone(marks)
 	for i := range faultTable {
-		list = append(list, "fault "+faultTable[i].name)
+		if faultTable[i].percent > 0 {
+			list = append(list, "fault "+faultTable[i].name)
+		}
 	}
 	for i := range procedures {
 		list = append(list, "procedure "+procedures[i].name)

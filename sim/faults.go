@@ -82,6 +82,8 @@ const (
 	faultRedundantSnapshot
 	faultDamagedTail
 	faultRareBatch
+	faultCompoundDamage
+	faultBareQuorum
 	faultKinds // count
 )
 
@@ -175,6 +177,9 @@ func addNewerFaults() {
 	faultTable[faultRedundantSnapshot] = fault{"redundant-snapshot", 25, second, 2 * second, (*faultPlanner).redundantSnapshot}
 	faultTable[faultDamagedTail] = fault{"damaged-tail", 60, 300 * millisecond, 2 * second, (*faultPlanner).damagedTail}
 	faultTable[faultRareBatch] = fault{"rare-batch", 50, 300 * millisecond, second, (*faultPlanner).rareBatch}
+	// These kinds occur only by name or in runs by site, so that each ordinary seed keeps its faults.
+	faultTable[faultCompoundDamage] = fault{"compound-damage", 0, 500 * millisecond, 3 * second, (*faultPlanner).compoundDamage}
+	faultTable[faultBareQuorum] = fault{"bare-quorum", 0, 500 * millisecond, 3 * second, (*faultPlanner).bareQuorum}
 }
 
 // faultPlanner draws the faults of a run, and repairs them.
@@ -188,6 +193,7 @@ type faultPlanner struct {
 	size int
 	// operators are those that have begun a procedure.
 	operators []*operator
+	sites     *siteFaults // nil unless this run draws faults by site
 }
 
 // repair undoes one fault.
@@ -202,6 +208,9 @@ func newFaultPlanner(w *World) *faultPlanner { return &faultPlanner{w: w, d: w.f
 // start schedules each enabled kind of fault at its own interval.
 func (f *faultPlanner) start() {
 	f.running = true
+	if f.w.plan.bySite {
+		f.sites = newSiteFaults(f.w)
+	}
 	for kind := range faultTable {
 		if *f.w.plan.interval(faultKind(kind)) > 0 {
 			f.schedule(faultKind(kind))
@@ -415,6 +424,7 @@ var faultGroups = []struct {
 	{"damage", []string{"bit-rot", "cold-rot", "misplaced-write", "lost-file", "shortened-file", "lost-write", "misread", "wiped-disk", "old-disk", "scattered-damage", "spoilt-state"}},
 	{"connections", []string{"firewall", "long-cut"}},
 	{"log", []string{"redundant-snapshot", "damaged-tail", "rare-batch"}},
+	{"recovery", []string{"compound-damage", "bare-quorum"}},
 }
 
 // FaultNames lists the groups and kinds that Options.Faults knows, for a manual.
@@ -423,7 +433,7 @@ func FaultNames() string {
 	for _, g := range faultGroups {
 		fmt.Fprintf(&b, "%s (%s)\n", g.name, strings.Join(g.kinds, " "))
 	}
-	return b.String()
+	return b.String() + bySite + " (short runs with disk errors and crashes at rare call sites; if named alone, with two or three other faults)\n"
 }
 
 // CheckFaults returns an error for a name that is neither a group nor a kind.
@@ -435,7 +445,7 @@ func CheckFaults(names []string) error {
 		}) bool {
 			return g.name == name || slices.Contains(g.kinds, name)
 		})
-		if !known {
+		if !known && name != bySite {
 			return fmt.Errorf("unknown fault %q; the groups and their faults are:\n%s", name, FaultNames())
 		}
 	}

@@ -23,6 +23,7 @@ type loadStep struct {
 	from      syntax.Word // the clients' region; no text: next to the member
 	on        Target      // zero: the members in turn
 	size      int64       // of a put's value, bytes
+	random    bool        // the values can't be compressed
 }
 
 // loadOperations are the words for the kinds of request.
@@ -81,6 +82,7 @@ func (d *loadStep) option(t *tokens) (err error) {
 		d.on, err = t.target()
 	case d.kind == opPut && t.Take("size"):
 		d.size, err = t.NumberIn(1, valueBytesMax, "bytes")
+		d.random = t.Take("random")
 	default:
 		err = t.Want("from REGION, on MEMBER, size BYTES (for put) or the end of the line")
 	}
@@ -160,7 +162,11 @@ func (l *load) send(c *client) {
 	}
 	o := &op{kind: l.kind}
 	if l.kind == opPut {
-		o.body = &mvcc.PutRequest{Key: c.key(), Value: c.paddedValue(l.size)}
+		put := &mvcc.PutRequest{Key: c.key(), Value: c.paddedValue(l.size)}
+		for i := len(put.Value) - 1; l.random && put.Value[i] == 'x'; i-- {
+			put.Value[i] = byte(l.draw.Uint32())
+		}
+		o.body = put
 	} else {
 		c.compose(o)
 	}

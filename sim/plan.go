@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
@@ -47,6 +48,7 @@ type Plan struct {
 	// Drawn is set if the settings are random, and not a scenario's defaults.
 	Drawn bool
 
+	bySite bool    // a short run with faults by site (fault_sites.go)
 	relay  bool    // members have the server's connections (relay.go)
 	stated *stated // nil without a scenario
 	// diskProfile, if not nil, determines the duration of each sync.
@@ -181,6 +183,9 @@ func newPlan(o Options) Plan {
 		p.drawExtraFaults()
 	}
 	p.restrict(o.Faults)
+	if slices.Contains(o.Faults, bySite) {
+		p.aimAtSites(o)
+	}
 	p.relay = *p.interval(faultFirewall) > 0 || *p.interval(faultLongCut) > 0
 	p.suitLateAcks()
 	return p
@@ -379,6 +384,9 @@ func (p *Plan) interval(kind faultKind) *int64 {
 
 func (p *Plan) faultList() string {
 	var on []string
+	if p.bySite {
+		on = append(on, bySite)
+	}
 	for i := range faultKinds {
 		if mean := *p.interval(i); mean > 0 {
 			on = append(on, fmt.Sprintf("%s/%s", faultTable[i].name, micros(mean)))

@@ -54,6 +54,7 @@ var actions = []action{
 	{"heal", noMachine, 4, (*world).partition},
 	{"damage-snapshots", anyMachines, 0, offline(each((*machine).damageSnapshots))},
 	{"damage-entry", anyMachines, 0, offline(each((*machine).damageEntry))},
+	{"set-aside-killed", anyMachines, 0, each((*machine).setAsideKilled)},
 	{"misdirect", oneMachine, 0, each((*machine).misdirect)},
 	{"block", someDials, 0, (*world).block},
 	{"move", anyMachines, 0, each((*machine).move)},

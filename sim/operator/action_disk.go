@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"path"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
@@ -105,6 +106,17 @@ func (m *machine) recoverCluster() {
 // setAside runs `holdfast recover --set-aside`.
 func (m *machine) setAside() {
 	m.replaceData(func(replica.Config) (*entry, error) { return nil, nil })
+}
+
+// setAsideKilled kills `holdfast recover --set-aside` after it has moved one segment. The next start must finish the move.
+func (m *machine) setAsideKilled() {
+	m.halt(shutdown)
+	v := m.volume
+	m.w.must(v.fs.MkdirAll(dataDir))
+	v.fs.SetInjector(disk.FailOn(disk.OpRename, ".wal", 2, 1, disk.ErrStopped))
+	_, err := recovery.Replace(v.fs, dataDir)
+	v.fs.Kill()
+	v.unread, v.interrupted, v.sawForce, m.w.wiped = true, err != nil, false, true
 }
 
 // replaceData swaps in the data that prepare builds from the log that it returns. These commands

@@ -145,3 +145,18 @@ func conflicts(p, q *process) bool {
 func (p *process) alarmed() bool {
 	return slices.ContainsFunc(p.Replica.Apply.State().Alarms(), func(a state.Alarm) bool { return a.Kind == state.AlarmConflict })
 }
+
+// checkConditions compares the problems that a member reports to operators with the steps of the sequence. Each of those
+// problems needs a step that has changed a disk or an address, or forced a new cluster.
+func (p *process) checkConditions() {
+	mayCause := func(st step) bool {
+		return slices.Contains([]string{"wipe", "revert", "unmount", "swap", "force", "restore", "recover", "set-aside", "set-aside-killed",
+			"add", "misdirect", "clone", "move", "update", "damage-entry", "damage-snapshots"}, st.verb)
+	}
+	for _, c := range p.Monitor.Conditions(p.self()) {
+		p.w.logf("%v reports %v", p, c)
+		if !slices.ContainsFunc(p.w.sequence.steps, mayCause) {
+			p.w.fail(falseAlarm, "%v reports %v", p, c)
+		}
+	}
+}

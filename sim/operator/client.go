@@ -62,6 +62,7 @@ func (p *process) read(done func(ok bool)) {
 func (w *world) probe() {
 	for _, p := range w.running() {
 		p.serves = false
+		p.checkConditions()
 	}
 	pending := 0
 	for _, p := range w.accessible() {

@@ -28,6 +28,7 @@ var (
 	missingWrite  = check{sim.Unsafe, "acknowledged writes"}
 	merged        = check{sim.Unsafe, "no merge"}
 	noAlarm       = check{sim.Unsafe, "conflict alarm"}
+	falseAlarm    = check{sim.Unsafe, "no false alarm"}
 	splitBrain    = check{sim.Unsafe, "sole voter"}
 	forcedWrongly = check{sim.Unsafe, "force"}
 	unavailable   = check{sim.Stuck, "majority serves"}

@@ -19,6 +19,7 @@ var named = []struct{ name, text string }{
 	// Member 1 stays reachable, and is the only member that may lead.
 	{"late-founder-witnessed", "late: stop 2; start 3; kill 1,3; wipe 3; start 3; start 2 +500ms; start 1; complete 1,2"},
 	{"founder-emptied", "grown: wipe 1; refuses 1; complete 2,3; set-aside 1; complete all"},
+	{"set-aside-interrupted", "fresh: set-aside-killed 3; complete all"},
 	{"force-flag-left", "fresh: stop all; force 1; restart 1; add 2; add 3; stop all; start 1; start all; restart 1; serves all"},
 	{"force-refused", "fresh: force 1; complete all"},
 	{"forced-member-diverges", "fresh: stop all; force 1; stop 1; start 2,3; put; start 1; refuses 1; complete 2,3"},

@@ -212,7 +212,7 @@ var rules = map[string]rule{
 	// The laboratory: simulation and fault injection.
 	"sim": {[]string{"linearizability", "mvcc", "raft", "server/auth", "server/replica", "server/state", "sim/internal/capacity", "sim/internal/coroutine", "sim/internal/host",
 		"sim/internal/measure", "sim/internal/model", "sim/internal/omit", "sim/internal/random", "sim/internal/schedule", "sim/internal/script",
-		"sim/internal/shrink", "sim/internal/syntax", "sim/internal/wire", "snapshot", "transport", "wal", "internal/base/suggest", "internal/base/textfile", "internal/disk",
+		"sim/internal/shrink", "sim/internal/site", "sim/internal/syntax", "sim/internal/wire", "snapshot", "transport", "wal", "internal/base/suggest", "internal/base/textfile", "internal/disk",
 		"internal/disk/diskmodel", "internal/member/batching", "internal/member/peering", "internal/member/reason", "internal/member/recovery", "internal/testbed/authmodel",
 		"internal/testbed/mvccmodel", xxhash},
 		"drives the production Replica in virtual time, without sockets or gRPC"},
@@ -231,6 +231,8 @@ var rules = map[string]rule{
 		"serves both simulation drivers, so it is independent of the member"},
 	"sim/internal/schedule": {nil,
 		"serves both simulation drivers, so it is independent of the member"},
+	"sim/internal/site": {nil,
+		"call sites are names of functions"},
 	"sim/internal/shrink": {nil,
 		"serves both simulation drivers, so it is independent of the member"},
 	"sim/internal/syntax": {[]string{"internal/base/suggest"},

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -51,7 +52,10 @@ func (t *task) serveSurvey() (recovery.Roster, error) {
 	if r := t.host.running; r != nil {
 		return t.host.roster(r, r.Replica.Apply.State().Members()), nil
 	}
-	return t.host.waiting.Response.Roster, t.host.waiting.Response.Err
+	response := t.host.waiting.Response
+	history, err := recovery.DecodeHistory(response.History.Encode()) // no Hello carries a waiting member's history
+	response.History = history
+	return response.Roster, cmp.Or(err, response.Err)
 }
 
 func (t *task) serveMembers() (recovery.Roster, error) {

@@ -1,0 +1,92 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/sim/internal/site"
+)
+
+var trapVerb = verb{"trap", []param{pTarget, pWord(false, "error", "nospace", "kill", "crash"), pOps, pPattern, pErrors, pFor}, doTrap,
+	"waits, across restarts, for one of these disk operations on the file, and fails the operation, kills the process or cuts the power. " +
+		"`N` in the path stands for a number, as in `data/N.wal`. `for`: the downtime after `kill` or `crash`"}
+
+// pPattern is the parameter for the file of a trap.
+var pPattern = param{
+	usage:  "in PATH",
+	format: pPart.format,
+	parse: func(t *tokens, a *Action) error {
+		if !t.Take("in") || !strings.HasPrefix(t.Peek()+"/", dataDir+"/") || filePattern(t.Peek()) != t.Peek() {
+			return t.Want("in and a path with N for each number (data/N.wal, data/super, data/snap)")
+		}
+		a.Disk.Part = t.Next()
+		return nil
+	},
+}
+
+// filePattern replaces each number in a path with N. A number is a word of hexadecimal digits.
+func filePattern(name string) string {
+	pattern := make([]byte, 0, 64)
+	for name != "" {
+		end := strings.IndexAny(name, "/-.")
+		if end < 0 {
+			end = len(name)
+		}
+		word := name[:max(end, 1)]
+		if name = name[len(word):]; strings.TrimLeft(word, "0123456789abcdef") == "" {
+			word = "N"
+		}
+		pattern = append(pattern, word...)
+	}
+	return string(pattern)
+}
+
+func doTrap(w *World, a *Action) bool {
+	n := w.target(a.Who)
+	if n != nil {
+		n.disk.traps = append(n.disk.traps, *a)
+	}
+	return n != nil
+}
+
+// trapFor returns the index of the first trap that waits for an operation, or -1.
+func (d *diskState) trapFor(op disk.Op) int {
+	return slices.IndexFunc(d.traps, func(a Action) bool {
+		return (slices.Contains(a.Disk.Kinds, op.Kind) || a.Disk.Kinds == nil && op.Kind.Changes()) && a.Disk.Part == filePattern(op.Name)
+	})
+}
+
+// springTrap returns the fault that a trap causes in an operation, if any.
+func (n *Node) springTrap(op disk.Op) disk.Fault {
+	d := &n.disk
+	i := d.trapFor(op)
+	if i < 0 {
+		return disk.Fault{}
+	}
+	a, left := d.traps[i], &d.traps[i].Disk
+	if left.After > 0 {
+		left.After--
+		return disk.Fault{}
+	}
+	if left.Times--; left.Times <= 0 {
+		d.traps = slices.Delete(d.traps, i, i+1)
+	}
+	n.w.count.add("traps sprung " + a.Word)
+	err := disk.ErrIO
+	switch a.Word {
+	case "kill":
+		d.hit, n.killAt = true, &a
+		return disk.Fault{Err: disk.ErrStopped}
+	case "crash":
+		d.hit, n.killAt, n.outage = true, nil, a.For
+		return disk.Fault{Err: disk.ErrStopped}
+	case "nospace":
+		err = disk.ErrNoSpace
+	}
+	if site.Observe != nil && op.Kind.Changes() {
+		site.Observe(new(site.Finder).Current(), op.Kind.String(), true)
+	}
+	n.noteFailedOp(op, &trouble{name: a.Verb, err: err})
+	return disk.Fault{Err: err, Stored: int(op.Size * a.Disk.Landing / 100)}
+}
