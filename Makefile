@@ -40,6 +40,7 @@ PROCEDURES_ARGS ?=
 APPLICATIONS_ARGS ?=
 FAILURES_ARGS ?=
 BYSTANDERS_ARGS ?=
+COVERAGE_ARGS ?=
 MIX        ?=
 LOCAL_ARGS ?=
 SEEDS      ?= 1..5000
@@ -60,7 +61,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
 .PHONY: test-simulator test-others test-applications test-failures
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
-.PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
+.PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
 .PHONY: applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
@@ -130,6 +131,7 @@ test-race:
 
 test-simulator: test-grpc-go
 	nice -n 7 $(GO) run ./sim/mutants -quick
+	nice -n 7 $(MAKE) sim-coverage
 	cd sim/consensus/etcdraft && nice -n 7 $(TEST) .
 	nice -n 7 $(TEST) -skip $(call named,$(FIRST_TIER)) ./sim ./sim/operator
 
@@ -212,8 +214,12 @@ deploy-check: package ## test the packages and deploy/ with systemd, Prometheus 
 
 ##@ Simulation and fault injection
 
-sim: build-optimized ## simulate SEEDS=1..5000
+sim: build-optimized ## simulate SEEDS=1..5000, with random faults and with faults by site
 	$(BIN)/holdfast sim --seeds $(SEEDS)
+	$(BIN)/holdfast sim --seeds $(SEEDS) --faults sites
+
+sim-coverage: ## replay the simulators' corpus, and report the engine's block coverage; COVERAGE_ARGS=-v lists the rest
+	$(GO) run ./sim/internal/coverage $(COVERAGE_ARGS)
 
 sim-operators: build-optimized ## simulate every sequence of up to DEPTH=3 operator actions, then random sequences for SEEDS
 	$(BIN)/holdfast sim operators --depth $(or $(DEPTH),3)

@@ -296,6 +296,9 @@ func doStandAlone(w *World, a *Action) bool {
 	if n == nil || n.life == 0 || n.force == forceAsked || !w.survives(n) {
 		return false
 	}
+	if w.plan.bySite && n.forcedURL != "" {
+		return false // a trap may fail the start without the flag, below
+	}
 	w.changeAskedAt = w.now
 	for _, o := range w.nodes {
 		if o != n && o.life > 0 {

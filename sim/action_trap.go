@@ -43,34 +43,38 @@ func filePattern(name string) string {
 }
 
 func doTrap(w *World, a *Action) bool {
-	n := w.target(a.Who)
-	if n != nil {
-		n.disk.traps = append(n.disk.traps, *a)
+	trap := *a
+	if n := w.target(a.Who); n != nil {
+		trap.Who = byID(n.id)
+	} else if !w.plan.bySite { // a recorded trap can precede the addition of its member
+		return false
 	}
-	return n != nil
+	w.faults.traps = append(w.faults.traps, trap)
+	return true
 }
 
 // trapFor returns the index of the first trap that waits for an operation, or -1.
-func (d *diskState) trapFor(op disk.Op) int {
-	return slices.IndexFunc(d.traps, func(a Action) bool {
-		return (slices.Contains(a.Disk.Kinds, op.Kind) || a.Disk.Kinds == nil && op.Kind.Changes()) && a.Disk.Part == filePattern(op.Name)
+func (n *Node) trapFor(op disk.Op) int {
+	return slices.IndexFunc(n.w.faults.traps, func(a Action) bool {
+		suits := slices.Contains(a.Disk.Kinds, op.Kind) || a.Disk.Kinds == nil && op.Kind.Changes()
+		return suits && a.Who.ID == n.id && a.Disk.Part == filePattern(op.Name)
 	})
 }
 
 // springTrap returns the fault that a trap causes in an operation, if any.
 func (n *Node) springTrap(op disk.Op) disk.Fault {
-	d := &n.disk
-	i := d.trapFor(op)
+	d, f := &n.disk, n.w.faults
+	i := n.trapFor(op)
 	if i < 0 {
 		return disk.Fault{}
 	}
-	a, left := d.traps[i], &d.traps[i].Disk
+	a, left := f.traps[i], &f.traps[i].Disk
 	if left.After > 0 {
 		left.After--
 		return disk.Fault{}
 	}
 	if left.Times--; left.Times <= 0 {
-		d.traps = slices.Delete(d.traps, i, i+1)
+		f.traps = slices.Delete(f.traps, i, i+1)
 	}
 	n.w.count.add("traps sprung " + a.Word)
 	err := disk.ErrIO

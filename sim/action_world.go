@@ -25,7 +25,7 @@ func doHeal(w *World, _ *Action) bool {
 	for _, r := range f.repairs {
 		f.mend(r)
 	}
-	f.repairs = nil
+	f.repairs, f.traps = nil, nil
 	w.net.heal()
 	for _, n := range w.nodes {
 		n.clientUp = !n.broken

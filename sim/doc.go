@@ -30,6 +30,7 @@
 //	           network.go, connection.go          frames and links, handshakes
 //	           relay.go, snapshot_stream.go       the server's connections, snapshot transfers
 //	faults     faults.go, fault_*.go              the random choice of faults
+//	           fault_sites.go, internal/site      the choice of disk faults by call site
 //	           action*.go, operator.go            actions, operator procedures
 //	           shrink.go                          minimization of a failing run
 //	clients    client*.go, program*.go            the workload, a user's function as a client

@@ -44,7 +44,7 @@ func (f *faultPlanner) noChangePending() bool {
 	}
 	last := f.w.oracle.configs[len(f.w.oracle.configs)-1].index
 	for _, n := range f.w.nodes {
-		if n.configAt.Index > last {
+		if n.configAt.Index > last || n.force == forceAsked {
 			return false
 		}
 	}

@@ -120,11 +120,11 @@ func (s *siteFaults) visit(n *Node, op disk.Op) {
 		p.stack = at.Stack
 		s.visits[p]++
 	}
-	if at.Stack != "" && n.disk.trapFor(op) < 0 && s.d.Chance(ppm/s.visits[p]) {
+	if at.Stack != "" && n.trapFor(op) < 0 && s.d.Chance(ppm/s.visits[p]) {
 		w.trace.line(w.now, eventFault, uint8(n.id), "trap at %v in %s", op, at.Stack)
 		s.setTrap(n, target, ops)
 	}
-	if ops.count++; n.disk.trapFor(op) >= 0 {
+	if ops.count++; n.trapFor(op) >= 0 {
 		ops.count = 0
 	}
 	s.recent[target] = ops

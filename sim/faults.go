@@ -193,7 +193,9 @@ type faultPlanner struct {
 	size int
 	// operators are those that have begun a procedure.
 	operators []*operator
-	sites     *siteFaults // nil unless this run draws faults by site
+	// traps are the "trap" actions that still wait, with their remaining counts.
+	traps []Action
+	sites *siteFaults // nil unless this run draws faults by site
 }
 
 // repair undoes one fault.

@@ -136,10 +136,11 @@ func TestRecordedScriptAsScenario(t *testing.T) {
 		{Seed: 3, Nodes: 3, Faults: []string{"scattered-damage"}},
 		{Seed: 4, Faults: []string{"network", "crash"}},
 		{Seed: 1, Nodes: 3, Faults: []string{"connections", "log"}},
+		{Seed: 2, Faults: []string{bySite, "people"}}, {Seed: 3, Faults: []string{bySite, "operator"}},
 		{Seed: 22}, {Seed: 23}, {Seed: 27}, {Seed: 28}, // with extra faults
 	}
 	for seed := uint64(1); seed <= 16; seed++ {
-		runs = append(runs, Options{Seed: seed, Nodes: 3})
+		runs = append(runs, Options{Seed: seed, Nodes: 3}, Options{Seed: seed, Faults: []string{bySite}})
 	}
 	for _, o := range runs {
 		o.Chaos = 5 * second

@@ -149,6 +149,10 @@ var figures = []figure{
 		command: holdfast + `sim --seeds 1..5000 -o json --report "$OUT"`,
 		blocks:  []renderer{simResult},
 	}, {
+		name: "sim-coverage", page: "sim/README.md", takes: "3 min",
+		command: "make -s sim-coverage",
+		blocks:  []renderer{coverageTable},
+	}, {
 		name: "operators", page: "sim/operator/README.md", takes: "15 min",
 		command: holdfast + "sim operators --depth 3 -o json",
 		blocks:  []renderer{operatorsResult},

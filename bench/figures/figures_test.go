@@ -40,6 +40,7 @@ var samples = map[string][]string{
 	"differential": {"No response differed in 422 requests."},
 	"conformance":  {"Of 119 cases, 119 passed, 0 failed and 0 were skipped."},
 	"sim":          {"All 2 seeds passed, in 0.1 simulated hours. 0 of them"},
+	"sim-coverage": {"| 2588 | 60.6% |", "4 of the 72 calls"},
 	"operators":    {"All 87 sequences passed: 8 `refounded`, 3 `forked`, 0 `truncated` and 0 `undetected`."},
 	"torture":      {"211 operations were acknowledged across 2 elections"},
 }

@@ -87,3 +87,5 @@ func operatorsResult(o *output) string {
 	return fmt.Sprintf("All %s sequences passed: %s `refounded`, %s `forked`, %s `truncated` and %s `undetected`.", grouped(c.Sequences),
 		grouped(c.Limits.Refounded), grouped(c.Limits.Forked), grouped(c.Limits.Truncated), grouped(c.Limits.Undetected))
 }
+
+func coverageTable(o *output) string { return o.match(`(?s)^(\| package .* that they see\.)$`)[0] }

@@ -45,8 +45,9 @@ type turns struct {
 // modestCost is the most that a flow may have in flight in the modest lane: about fifty small puts, or 30 KiB.
 const modestCost = 250 * time.Microsecond
 
-// largeWriteBytes is the size above which a write takes turns with its own client's smaller writes.
-const largeWriteBytes = 32 << 10
+// largeWriteBytes is the size above which a write takes turns with its own client's smaller writes. The server
+// can cancel a write of this size, so the write isn't admitted after its caller has given up and sent a smaller write.
+const largeWriteBytes = 128 << 10
 
 // flowOf returns the queue of a write. A client's large writes have their own queue, so that its small writes don't wait
 // for them. No client can rely on the order of the two: HTTP/2 interleaves the frames of concurrent requests.

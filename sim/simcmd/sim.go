@@ -50,6 +50,9 @@ const simExample = `  # one run; then the same run, with a trace of its events
   holdfast sim --seeds 1..200
   holdfast sim --for 10m
 
+  # short runs with disk errors and crashes at rare call sites
+  holdfast sim --seeds 1..200 --faults sites
+
   # a lesson without the rule that it teaches
   holdfast sim --scenario figure-8 --without-rule
 
