@@ -70,9 +70,9 @@ type siteFaults struct {
 const (
 	// readsPerSample thins out the reads, which are too many to take the stack of each.
 	readsPerSample = 4
-	// These probabilities apply in the situations that few runs reach: a change during a start on a damaged disk or after
+	// These probabilities apply in the situations that few runs reach: a change during a repair or a rejoin, a change after
 	// an earlier error, and a read while entries can't commit.
-	rareChangePPM, rareReadPPM = 60_000, 300_000
+	repairPPM, rareChangePPM, rareReadPPM = 100_000, 60_000, 300_000
 )
 
 // place is a site in a situation. A frequent site in a rare situation counts as rare.
@@ -141,7 +141,12 @@ func (s *siteFaults) placeOf(n *Node, op disk.Op) (p place, ppm int) {
 	p = place{kind: op.Kind, leads: n.last.role == raft.Leader, failed: n.disk.errors > 0}
 	p.stalled = n.up && n.last.persisted > n.last.commit && s.w.now > s.committedAt+100*millisecond
 	switch changes := op.Kind.Changes(); {
-	case changes && (n.waiting() && n.damage.present || p.failed):
+	case changes && n.waiting() && len(n.checker.waitedWith) > 0:
+		if op.Kind == disk.OpSync { // the one error that no retry may follow
+			return p, 3 * repairPPM
+		}
+		return p, repairPPM
+	case changes && p.failed:
 		return p, max(s.changePPM, rareChangePPM)
 	case changes:
 		return p, s.changePPM
