@@ -9,8 +9,16 @@ func (f *faultPlanner) compoundDamage() bool {
 	if n == nil {
 		return false
 	}
-	who := byID(n.id)
-	f.w.perform(Action{Verb: pick(f.d, "kill", "crash"), Who: who, For: pick(f.d, millisecond, 200*millisecond, 2*second)})
+	who, outage := byID(n.id), pick(f.d, millisecond, 200*millisecond, 2*second)
+	f.w.perform(Action{Verb: pick(f.d, "kill", "crash"), Who: who, For: outage})
+	if f.d.Percent(60) { // without a quorum the member can't rejoin, and must retry a repair that fails
+		f.strikeLater(outage-1, func() {
+			peers := f.w.live()
+			for _, peer := range peers[min(1, len(peers)):] {
+				f.w.perform(Action{Verb: "kill", Who: byID(peer.id), For: 2500 * millisecond})
+			}
+		})
+	}
 	damage := func(file string, classes ...string) {
 		a := Action{Verb: pick(f.d, "rot", "rot", "rot", "lose", "shorten"), Who: who, Word: file, Count: f.d.Int64N(1000)}
 		if a.Verb == "rot" {
