@@ -451,8 +451,14 @@ func (ck *nodeChecker) afterCore(t *turnInfo, out *replica.Output) {
 	if out.HandOver != replica.HandOverNone {
 		w.count.add("hand-overs for a " + out.HandOver.String())
 	}
+	ck.noteDecisions(out.Trace)
+}
+
+// noteDecisions counts and checks the Raft events of a turn.
+func (ck *nodeChecker) noteDecisions(events []raft.Event) {
+	n, w := ck.n, ck.n.w
 	ck.aborted = false
-	for _, ev := range out.Trace {
+	for _, ev := range events {
 		ck.aborted = ck.aborted || ev.Kind == raft.EventTransferAborted
 		if ev.Kind == raft.EventTruncated {
 			ck.cutIn = ev.Term

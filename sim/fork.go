@@ -126,7 +126,10 @@ func (ck *nodeChecker) noteHearsay(events []raft.Event) {
 	for i := range events {
 		if ev := &events[i]; ev.Kind == raft.EventVoteGranted || ev.Kind == raft.EventBecameCandidate {
 			b := ck.ballot(ev.Term)
-			if _, repeated := ck.n.w.elected.knownCommit[b]; !repeated {
+			// An earlier process may have known more, and crashed before its vote in this term was durable.
+			known, repeated := ck.n.w.elected.knownCommit[b]
+			durable := ck.shadow.hard.Term == ev.Term && ck.shadow.hard.Vote != 0
+			if !repeated || !durable && ck.hearsay() < known {
 				ck.n.w.elected.knownCommit[b] = ck.hearsay()
 			}
 		}
