@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/vfs"
 )
@@ -268,5 +269,26 @@ func (c *caller) checkSnapshot(t *rapid.T, got raft.SnapshotMeta) {
 		if _, ok := got.Config.Config.Find(m.ID); !ok {
 			t.Fatalf("the snapshot has lost member %v", m.ID)
 		}
+	}
+}
+
+// The founding members have no configuration entry, so a shorter list of them doesn't look outdated.
+func TestCompactKeepsFoundingMembers(t *testing.T) {
+	o, members := Options{FS: disk.NewMem(), Dir: "data", SegmentBytes: SegmentBytesMin}, []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}}
+	meta := raft.SnapshotMeta{Config: raft.ConfigAt{Config: raft.Configuration{Members: members}}}
+	if err := Create(o, Identity{}, meta); err != nil {
+		t.Fatal(err)
+	}
+	log, _, err := Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	if err := log.Append(&raft.Persist{Entries: []raft.Entry{{Index: 1, Term: 1, Type: raft.EntryCommand}}}); err != nil {
+		t.Fatal(err)
+	}
+	meta.Last, meta.Config.Config.Members = raft.EntryID{Index: 1, Term: 1}, members[:1]
+	if err := log.Compact(meta, 2); !errors.Is(err, ErrInvalid) {
+		t.Errorf("Compact without member 2 returned %v", err)
 	}
 }
