@@ -20,7 +20,10 @@ func add(target raft.Member, listed bool) (raft.ConfigChange, error) {
 		return raft.ConfigChange{}, fmt.Errorf("member %d exists; use a new ID", target.ID)
 	}
 	// Raft doesn't interpret addresses, and every member would fail to dial an invalid one.
-	return raft.ConfigChange{Set: []raft.Member{target}}, tcp.CheckURL("http://" + target.Address)
+	if tcp.CheckURL("http://"+target.Address) != nil {
+		return raft.ConfigChange{}, fmt.Errorf("the address %q is invalid; use HOST:PORT", target.Address)
+	}
+	return raft.ConfigChange{Set: []raft.Member{target}}, nil
 }
 
 // promote makes a learner a voter. Raft refuses until the learner has caught up.
