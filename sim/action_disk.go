@@ -106,7 +106,7 @@ var pOps = param{
 		for _, name := range strings.Split(t.Peek(), ",") {
 			k, ok := parseOp(name)
 			if !ok {
-				return t.Want("disk operations (read,write,sync,open,create,…)")
+				return t.Want("disk operations (read,write,sync,open,create,list,rename,remove,mkdir,syncdir,lock,truncate,allocate)")
 			}
 			a.Disk.Kinds = append(a.Disk.Kinds, k)
 		}

@@ -8,20 +8,35 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/site"
 )
 
-var trapVerb = verb{"trap", []param{pTarget, pWord(false, "error", "nospace", "kill", "crash"), pOps, pPattern, pErrors, pFor}, doTrap,
+var trapVerb = verb{"trap", []param{pTarget, pWord(false, "error", "nospace", "kill", "crash"), pOps, pPattern, pErrors, pDowntime}, doTrap,
 	"waits, across restarts, for one of these disk operations on the file, and fails the operation, kills the process or cuts the power. " +
-		"`N` in the path stands for a number, as in `data/N.wal`. `for`: the downtime after `kill` or `crash`"}
+		"`N` in the path stands for a number, as in `data/N.wal`. `times` is at least 1. `for`: the downtime after `kill` or `crash`"}
 
 // pPattern is the parameter for the file of a trap.
 var pPattern = param{
 	usage:  "in PATH",
 	format: pPart.format,
 	parse: func(t *tokens, a *Action) error {
-		if !t.Take("in") || !strings.HasPrefix(t.Peek()+"/", dataDir+"/") || filePattern(t.Peek()) != t.Peek() {
-			return t.Want("in and a path with N for each number (data/N.wal, data/super, data/snap)")
+		if !t.Take("in") {
+			return t.Want("in and a path (in data/N.wal)")
+		}
+		if name := t.Peek(); !strings.HasPrefix(name+"/", dataDir+"/") || filePattern(name) != name || strings.ContainsAny(name, "*?") {
+			return t.Want("a path with N for each number (data/N.wal, data/super, data/snap)")
 		}
 		a.Disk.Part = t.Next()
 		return nil
+	},
+}
+
+// pDowntime is pFor for the traps that end a process.
+var pDowntime = param{
+	usage:  pFor.usage,
+	format: formatFor,
+	parse: func(t *tokens, a *Action) error {
+		if t.Peek() == "for" && !isOneOf(a.Word, "kill", "crash") {
+			return t.Fail("a trap waits until it springs or until the next heal; use diskerror for errors with a duration")
+		}
+		return parseFor(t, a)
 	},
 }
 

@@ -37,7 +37,7 @@ func (p *Plan) aimAtSites(o Options) {
 	if o.Chaos == 0 {
 		p.Chaos = 8 * second
 	}
-	if len(o.Faults) > 1 {
+	if slices.ContainsFunc(o.Faults, func(name string) bool { return name != bySite }) {
 		return
 	}
 	kind := pick(d, recoveryFaults...)
@@ -121,7 +121,7 @@ func (s *siteFaults) visit(n *Node, op disk.Op) {
 		s.visits[p]++
 	}
 	if at.Stack != "" && n.trapFor(op) < 0 && s.d.Chance(ppm/s.visits[p]) {
-		w.trace.line(w.now, eventFault, uint8(n.id), "trap at %v in %s", op, at.Stack)
+		w.trace.line(w.now, eventFault, uint8(n.id), "trap at operation %v in %s", op, at.Stack)
 		s.setTrap(n, target, ops)
 	}
 	if ops.count++; n.trapFor(op) >= 0 {
@@ -164,6 +164,7 @@ func (s *siteFaults) setTrap(n *Node, target trapTarget, ops recentOps) {
 	w, a := s.w, s.drawTrap(target)
 	doTrap(w, &a)
 	w.count.add(CountFaults)
+	w.count.add("fault " + bySite)
 	a.At, a.Disk.After = ops.before, ops.count
 	w.script = slices.Insert(w.script, sort.Search(len(w.script), func(i int) bool { return w.script[i].At > a.At }), a)
 

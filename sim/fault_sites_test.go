@@ -31,7 +31,7 @@ func TestTrapNeedsAPattern(t *testing.T) {
 	if got := filePattern("data/snap.incoming/00a4-0004-b388fe.part"); got != "data/snap.incoming/N-N-N.part" {
 		t.Errorf("got the pattern %s", got)
 	}
-	for _, file := range []string{"", "in .wal", "in data/0000000000000001.wal"} {
+	for _, file := range []string{"", "in .wal", "in data/*.wal", "in data/0000000000000001.wal"} {
 		if _, err := ParseAction("trap 1 error sync " + file); err == nil || !strings.Contains(err.Error(), "data/N.wal") {
 			t.Errorf("%q: got the error %v", file, err)
 		}

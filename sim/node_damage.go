@@ -23,13 +23,14 @@ type nodeDamage struct {
 	memory  memory
 }
 
-// markRepaired stops counting the member's disk as damaged, unless the disk has lost writes or an active
-// fault will lose some. The simulator limits the number of disks that are damaged at a time, so it may
+// markRepaired stops counting the member's disk as damaged, unless the disk has lost writes, an active
+// fault will lose some, or the state is corrupt. The simulator limits the number of disks that are damaged at a time, so it may
 // then damage another disk.
 func (dm *nodeDamage) markRepaired() {
 	n := dm.n
 	dm.scattered, dm.rotten = false, nil
-	dm.present = n.checker.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
+	dm.present = dm.memory != memorySound ||
+		n.checker.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
 }
 
 // rotten tracks injected corruption in a cold file: a snapshot, or a WAL segment that is no longer

@@ -201,7 +201,10 @@ const manualEnd = "\nA fault with `for` heals after that duration; others last u
 	"a target fails the scenario. With `swarm` it is skipped instead, because `holdfast sim shrink` deletes lines; the trace and\n" +
 	"the counter `actions skipped without a target` report that. A member that does not exist yet is an error in a condition, in\n" +
 	"a list of members or links (without `swarm`), and in every `at event` line. While an `at event` line is pending, a\n" +
-	"condition may name any member by number.\n"
+	"condition may name any member by number.\n" +
+	"\nA disk's OPERATION is `read`, `write`, `sync`, `open`, `create`, `list`, `rename`, `remove`, `mkdir`, `syncdir`, `lock`, `truncate` or `allocate`;\n" +
+	"the default is every change. `after` lets N matching operations succeed first, `times` fails N, and `landing` is the share of a failed write\n" +
+	"that still reaches the file. A trap may never spring: `expect count traps-sprung-error >= 1` requires it to.\n"
 
 // FuzzParseScenario: no input makes the reader panic.
 func FuzzParseScenario(f *testing.F) {

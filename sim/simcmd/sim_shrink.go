@@ -84,6 +84,9 @@ func (f *shrinkFlags) shrink(c *cobra.Command) error {
 		return cli.ExitWith(cli.ExitNo, err)
 	}
 	fmt.Fprintf(c.OutOrStdout(), "%d of %d actions remain after %d runs\n", after, before, s.Tried)
+	if s.Tried >= s.Runs && after > 1 {
+		fmt.Fprintln(c.ErrOrStderr(), "the limit of runs was reached; a higher --runs may remove more actions")
+	}
 	if after == 0 {
 		fmt.Fprintln(c.OutOrStdout(), "the failure needs no action; the seed's workload, background fault rates and closing faults are unchanged")
 	}
