@@ -87,7 +87,7 @@ func (l *Log) verifyMembersKept(meta raft.SnapshotMeta) error {
 			recorded = c
 		}
 	}
-	if len(given.Config.Members) > 0 && given.At.Index > recorded.At.Index {
+	if len(given.Config.Members) > 0 && given.At.Index >= max(recorded.At.Index, 1) {
 		return nil
 	}
 	for _, m := range recorded.Config.Members {
