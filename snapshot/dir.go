@@ -46,10 +46,13 @@ type Dir struct {
 	options Options
 	fs      vfs.FS
 
-	// writing maps the path of each unfinished snapshot to the number of the Writer that owns the temporary file. turns
-	// counts the Writers that have started. Only the writing goroutine uses these fields.
-	writing map[string]uint64
-	turns   uint64
+	writers *writers // a pointer, so that a Dir stays comparable
+}
+
+// writers tracks a directory's unfinished snapshots. Only the writing goroutine uses it.
+type writers struct {
+	owners map[string]uint64 // by the snapshot's path, the number of the Writer that owns the temporary file
+	turns  uint64            // the number of Writers that have started
 }
 
 // Info describes a snapshot file.
@@ -132,7 +135,7 @@ func OpenDir(o Options) (*Dir, error) {
 	if o.Benches == nil {
 		o.Benches = new(Benches)
 	}
-	d := &Dir{options: o, fs: o.FS, writing: map[string]uint64{}}
+	d := &Dir{options: o, fs: o.FS, writers: &writers{owners: map[string]uint64{}}}
 	if err := d.fs.MkdirAll(o.Path); err != nil {
 		return nil, fmt.Errorf("snapshot: make directory: %w", err)
 	}

@@ -64,7 +64,7 @@ type Writer struct {
 	filling    bool // set during fill, and afterwards if fill has panicked
 
 	renamed bool
-	turn    uint64 // the Writer's number in Dir.writing, or 0 before the first step
+	turn    uint64 // the Writer's number in Dir.writers, or 0 before the first step
 }
 
 // Benches is a pool of compressors and buffers. Writers that run on the same goroutine may share a
@@ -157,7 +157,7 @@ var (
 
 // superseded reports whether a later Writer has replaced this Writer's temporary file.
 func (w *Writer) superseded() bool {
-	return w.turn != 0 && !w.renamed && w.dir.writing[w.path] != w.turn
+	return w.turn != 0 && !w.renamed && w.dir.writers.owners[w.path] != w.turn
 }
 
 func (w *Writer) fail(err error) {
@@ -177,8 +177,8 @@ func (w *Writer) fail(err error) {
 // state, which would keep overwritten data from being garbage collected.
 func (w *Writer) release() {
 	w.content.Source = nil
-	if w.turn != 0 && w.dir.writing[w.path] == w.turn {
-		delete(w.dir.writing, w.path)
+	if w.turn != 0 && w.dir.writers.owners[w.path] == w.turn {
+		delete(w.dir.writers.owners, w.path)
 	}
 	if w.workspace != nil {
 		w.dir.options.Benches.put(w.workspace)
@@ -193,8 +193,8 @@ func (w *Writer) open() error {
 	if err := w.content.Meta.Check(); err != nil {
 		return fmt.Errorf("%w; set Meta.Last to the index and term of the last applied entry, and Meta.Config to raft.Node.ConfigurationAt of that index", err)
 	}
-	w.dir.turns++
-	w.turn, w.dir.writing[w.path] = w.dir.turns, w.dir.turns
+	w.dir.writers.turns++
+	w.turn, w.dir.writers.owners[w.path] = w.dir.writers.turns, w.dir.writers.turns
 	if err := w.dir.fs.Remove(w.tempPath()); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return err
 	}
