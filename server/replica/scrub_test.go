@@ -268,6 +268,25 @@ func TestDamageAfterCommitDelaysNoSnapshot(t *testing.T) {
 	}
 }
 
+// A new leader may truncate damaged entries. In an idle cluster, the log never reaches their indexes again.
+func TestRepairDoesNotWaitForTruncatedEntries(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	old := c.leader()
+	old.mustPut("k", "v")
+	c.cutOff(old)
+	for range 10 {
+		old.begin(write(&mvcc.PutRequest{Key: []byte("lost")}))
+	}
+	damagedTo := old.r.Core.node.Status().Last
+	old.step(damagedEvent{To: damagedTo})
+	c.tick(100)
+	c.deliver = nil
+	c.tick(100)
+	if last := old.r.Core.node.Status().Last; last >= damagedTo || old.healed.Places == 0 {
+		t.Errorf("entries up to %d were damaged, the log ends at %d, and the repair is %+v", damagedTo, last, old.healed)
+	}
+}
+
 // A repair may write the newest snapshot again, and then compact the log. That compaction repairs no later damage of the file.
 func TestCompactionKeepsDamageOfRewrittenSnapshot(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotLogBytesMin = 64 << 10 })

@@ -77,6 +77,9 @@ type writtenSnapshot struct {
 // enough or corruption has been found.
 func (s *snapshots) maybeBegin(c *Core, out *Output) {
 	s.measureLoad(c)
+	if s.damage.to > c.node.PersistedIndex() { // the repair must not wait for entries that a new leader has truncated
+		s.damage.to = min(s.damage.to, max(c.node.Status().Last, 1))
+	}
 	if s.ready != nil && s.ready.meta.Last.Index+1 < c.node.FirstIndex() {
 		s.ready = nil // a newer snapshot from a peer has replaced the log
 	}
