@@ -10,7 +10,7 @@ import (
 )
 
 // A fault at a random time nearly always hits a frequent disk operation, such as a WAL append. The faults of this file
-// choose by call site instead, so a step of a repair is about as likely to fail as an append (README.md, "Faults by site").
+// choose by call site instead, and favor rare sites such as the steps of a repair (README.md, "Faults by site").
 
 // bySite is the name in Options.Faults that selects these runs.
 const bySite = "sites"
@@ -58,7 +58,7 @@ type siteFaults struct {
 	d      draw
 	finder site.Finder
 	// changePPM and readPPM are the probabilities of a fault at the first visit of a place. The k-th visit has 1/k of that
-	// probability, so a rare place gets almost as many faults as a frequent place.
+	// probability, so a place's faults grow only with the logarithm of its visits.
 	changePPM, readPPM int
 	visits             map[place]int
 	recent             map[trapTarget]recentOps

@@ -100,7 +100,7 @@ func (c *caller) create(t *rapid.T) {
 
 func (c *caller) step(t *rapid.T) {
 	if len(c.writing) == 0 {
-		t.Skip()
+		t.Skip("no Writer is open") // rapid draws another action
 	}
 	c.advance(t, rapid.IntRange(0, len(c.writing)-1).Draw(t, "writer"))
 }

@@ -22,7 +22,7 @@ func TestFailedSyncEndsTheStart(t *testing.T) {
 	}
 }
 
-// Some file systems report a full disk only at a sync. A start that goes on to a repair, or waits for space, must not sync
+// Some file systems report a full disk only at a sync. A start that continues with a repair, or waits for space, must not sync
 // the superblock again.
 func TestNoStartRepeatsAFailedSync(t *testing.T) {
 	intact := committed(foundedLog(7))
