@@ -74,7 +74,7 @@ func (n *Node) tellTime(a *actor) {
 		a.gap = standstill{from: a.told, until: n.w.now}
 	}
 	a.told = n.w.now
-	n.checker.ticks[a.id]++
+	n.checker.noteTick(a.id)
 	n.checker.checkAnswered()
 	if a.ticks == 1 {
 		a.machine.Step(a.oneTick, &a.out)

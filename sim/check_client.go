@@ -124,12 +124,20 @@ func (w *World) checkRefusals() {
 type openRequest struct {
 	op    *op
 	life  uint64
-	ticks [3]int64 // the member's tick counts when it accepted the request, by actor
+	ticks int64 // nodeChecker.commonTicks when the member accepted the request
+}
+
+// noteTick counts an actor's tick.
+func (ck *nodeChecker) noteTick(id replica.ActorID) {
+	ck.ticks[id]++
+	if ck.ticked[id] = true; ck.ticked[replica.ToCore] && ck.ticked[replica.ToApply] {
+		ck.commonTicks, ck.ticked = ck.commonTicks+1, [3]bool{}
+	}
 }
 
 // expectAnswer records that the member has accepted a request and owes a response.
 func (ck *nodeChecker) expectAnswer(o *op) {
-	ck.open = append(ck.open, openRequest{op: o, life: ck.n.life, ticks: ck.ticks})
+	ck.open = append(ck.open, openRequest{op: o, life: ck.n.life, ticks: ck.commonTicks})
 }
 
 // checkAnswered checks that a running member responds to every request, at the latest when the request times out
@@ -142,7 +150,7 @@ func (ck *nodeChecker) checkAnswered() {
 	for len(ck.open) > 0 {
 		r := &ck.open[0]
 		if r.life == n.life && r.op.serverAnswer == AnswerPending {
-			waited := min(ck.ticks[replica.ToCore]-r.ticks[replica.ToCore], ck.ticks[replica.ToApply]-r.ticks[replica.ToApply])
+			waited := ck.commonTicks - r.ticks
 			if waited > limit {
 				n.w.unsafe("R11 every request is answered", uint8(n.id), "%s has no response after %d ticks", r.op.text(), waited)
 			}

@@ -237,9 +237,7 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		"a request that is never answered": {"R11", func(w *World) {
 			n := w.leader()
 			n.checker.expectAnswer(&op{node: n, body: &mvcc.PutRequest{Key: []byte("k")}})
-			for i := range n.checker.ticks {
-				n.checker.ticks[i] += 1 << 20
-			}
+			n.checker.commonTicks += 1 << 20
 			n.checker.checkAnswered()
 		}},
 		"another state at the same index": {"M1", func(w *World) {

@@ -40,9 +40,12 @@ type nodeChecker struct {
 	joinersSeen int64
 
 	// Requests and the state machine.
-	ticks [3]int64      // tick events that each actor has received; a delayed group counts once
-	ended uint64        // the number of lease expiries that the process has requested
-	open  []openRequest // requests that await a response, oldest first
+	ticks [3]int64 // tick events that each actor has received; a delayed group counts once
+	// commonTicks advances only while both the core and the apply actor run. ticked marks the actors with a tick since then.
+	commonTicks int64
+	ticked      [3]bool
+	ended       uint64        // the number of lease expiries that the process has requested
+	open        []openRequest // requests that await a response, oldest first
 	// outvotedAt is when the process first learned that its state differs from the majority's, or 0. A fault
 	// of the disk restarts this time.
 	outvotedAt int64
