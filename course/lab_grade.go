@@ -9,8 +9,10 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -31,23 +33,26 @@ The lab "raft" compiles all Go files in DIR/myraft, and scores each stage separa
 scores 0 if its first check fails, or if any of its checks finds the code unsafe. The limits
 below apply to each stage. --seed changes only the checks random-*.
 
-A run fails if it takes 20 s of CPU time or 1 GiB of memory, or stalls for 5 s. After two
-such runs, the remaining checks are skipped. The code runs with your permissions.
+A run fails if it takes 20 s of CPU time, needs more memory than --memory-mib, or stalls for
+5 s. After two such runs, the remaining checks are skipped. Concurrent checks share that
+memory; a check that needs more than its share runs again alone. The code runs with your
+permissions.
 
 If DIR has a protocol.json instead, the grader builds and runs that program, and needs no Go.
-A call may then take 10 s, and a check 15 minutes, of real time. The checks search-* and
-random-* have smaller budgets, which the grade states.
+A call may then compute or block for 10 s, and a check may take 10 minutes of CPU time. The
+checks search-* and random-* have smaller budgets, which the grade states.
 
---junit and --gradescope also write the grade for other programs, even if the code does not
-compile. Without a score, their files are left empty.
+--junit and --gradescope also write the grade for other programs. Their files are valid from
+the start, and are replaced after each check. If grading ends early, for example at --timeout,
+the files give the reason and the score so far, and show the other checks as not run.
 
 Exit codes:
   0   every check that was run passed
   1   a check failed; if it was a safety check, the lab or stage scores 0
   64  invalid command line, or DIR is not a workspace
   65  the code does not compile, or the program does not start; the score is 0
-  69  no score: Go or the program's runtime is missing, the build failed for another
-      reason, grading was interrupted, or a report could not be written`
+  69  no full grade: Go or the program's runtime is missing, the build failed for another
+      reason, grading was interrupted or timed out, or a report could not be written`
 
 // labGrade is the output of "holdfast lab grade".
 type labGrade struct {
@@ -64,6 +69,9 @@ type labGradeFlags struct {
 	seed    uint32
 	explore bool
 	reports reportFiles
+
+	memoryMiB int
+	timeout   time.Duration
 }
 
 func newLabGrade(sources *rebuild.Tree) *cobra.Command {
@@ -74,28 +82,44 @@ func newLabGrade(sources *rebuild.Tree) *cobra.Command {
 	c.Flags().StringVar(&f.stage, "stage", "", "lab raft: run only this stage ("+strings.Join(lab.Raft.Stages, ", ")+")")
 	addLabSeed(c, &f.seed)
 	c.Flags().BoolVar(&f.explore, "explore", true, "on a terminal, show the shortest failure in the explorer")
+	c.Flags().IntVar(&f.memoryMiB, "memory-mib", lab.MemoryMiBDefault, "the memory of all concurrent checks together, without the compiler")
+	c.Flags().DurationVar(&f.timeout, "timeout", 0, "stop after this real time, which includes the build, and report the finished checks; 0 means no limit")
 	f.reports.addFlags(c.Flags())
 	f.addPage(c.Flags())
 	c.RunE = cli.Run(func(c *cobra.Command, args []string) error {
-		p, err := printer()
-		if err != nil {
-			return err
-		}
-		if err := f.reports.empty(); err != nil {
+		if err := f.reports.begin(); err != nil {
 			return cli.ExitWith(cli.ExitUsage, err)
 		}
-		w, checks, err := openLab(args[0], f.check, f.seed)
+		p, err := printer()
 		if err != nil {
-			return err
+			return f.reports.refuse(err)
 		}
-		if f.stage != "" {
-			if checks, err = w.Lab.OfStage(f.stage, checks); err != nil {
-				return cli.ExitWith(cli.ExitUsage, err)
-			}
+		w, checks, err := f.selectChecks(args[0])
+		if err != nil {
+			return f.reports.refuse(cli.ExitWith(cli.ExitUsage, err))
 		}
 		return f.grade(c, p, w, checks)
 	})
 	return c
+}
+
+// selectChecks applies the flags to the workspace in dir.
+func (f *labGradeFlags) selectChecks(dir string) (*lab.Workspace, []lab.Check, error) {
+	const memoryMiBMax = 1 << 20
+	if f.memoryMiB < lab.MemoryMiBMin || f.memoryMiB > memoryMiBMax {
+		return nil, nil, fmt.Errorf("--memory-mib is %d; use %d to %d", f.memoryMiB, lab.MemoryMiBMin, memoryMiBMax)
+	}
+	if f.timeout < 0 {
+		return nil, nil, errors.New("--timeout is negative; use a duration such as 9m, or 0 for no limit")
+	}
+	w, checks, err := openLab(dir, f.check, f.seed)
+	if err != nil {
+		return nil, nil, err
+	}
+	if w.MemoryMiB = f.memoryMiB; f.stage != "" {
+		checks, err = w.Lab.OfStage(f.stage, checks)
+	}
+	return w, checks, err
 }
 
 // openLab returns a workspace with the checks that match a name or a pattern, or with all if the name is empty.
@@ -133,35 +157,54 @@ func buildLab(ctx context.Context, progress io.Writer, sources *rebuild.Tree, w 
 	return b, cli.ExitWith(cli.ExitUnavailable, err)
 }
 
+// runChecks builds the code and runs the checks, and updates the report files after each check. It returns the grade so
+// far even with an error. The build is nil if the build failed.
+func (f *labGradeFlags) runChecks(ctx context.Context, c *cobra.Command, p *cli.Printer, w *lab.Workspace, checks []lab.Check) (*lab.Build, *lab.Report, error) {
+	if f.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, f.timeout, fmt.Errorf("the time limit of %v has passed; raise --timeout, or select fewer checks", f.timeout))
+		defer cancel()
+	}
+	// This process keeps the messages of a program in another language. Its garbage must not fill the container.
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(f.memoryMiB) << 20 / 2))
+	var results []lab.Result
+	f.reports.update(w.Lab, w.Report(nil))
+	b, err := buildLab(ctx, c.ErrOrStderr(), f.sources, w)
+	if err == nil {
+		show := labProgress(c, p, len(checks))
+		_, err = b.Grade(ctx, checks, func(r lab.Result) {
+			results = append(results, r)
+			f.reports.update(w.Lab, w.Report(results))
+			show(r)
+		})
+	}
+	r := w.Report(results)
+	if failed := new(lab.CompileError); errors.As(err, &failed) {
+		r.CompileErrors = failed.Messages
+	} else if err != nil {
+		err = cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("grading did not finish: %w", cmp.Or(context.Cause(ctx), err)))
+		r.Unfinished = err.Error()
+	}
+	return b, r, errors.Join(cli.ExitWith(cli.ExitUnavailable, f.reports.write(w.Lab, r)), err)
+}
+
 func (f *labGradeFlags) grade(c *cobra.Command, p *cli.Printer, w *lab.Workspace, checks []lab.Check) error {
 	ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
 	defer cancel()
-	b, err := buildLab(ctx, c.ErrOrStderr(), f.sources, w)
-	if failed := new(lab.CompileError); errors.As(err, &failed) {
-		r := w.Lab.Report(nil)
-		r.CompileErrors = failed.Messages
-		if err := f.reports.write(w.Lab, r); err != nil {
-			return cli.ExitWith(cli.ExitUnavailable, err)
-		}
+	b, r, err := f.runChecks(ctx, c, p, w, checks)
+	if r.CompileErrors != "" {
 		return errors.Join(err, p.Print(labGrade{Report: r}, "score: 0 of %d\n", r.MaxScore))
 	}
-	if err != nil {
+	if b == nil {
 		return err
 	}
 	defer b.Close()
-	r, err := b.Grade(ctx, checks, labProgress(c, p, len(checks)))
-	if err != nil {
-		return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("grading did not finish: %w", err))
-	}
-	if err := f.reports.write(w.Lab, r); err != nil {
-		return cli.ExitWith(cli.ExitUnavailable, err)
-	}
 	grade := labGrade{Report: r}
 	if shortest := r.ShortestFailure(); shortest != nil {
 		grade.ShortestFailure, grade.Explore = shortest.Name, labCommand("explore", w, shortest.Name)
 		grade.trace = labCommand("trace", w, shortest.Name)
 	}
-	if err := p.Print(grade, "%s", grade.summary()); err != nil || r.Passed == len(checks) {
+	if err := errors.Join(err, p.Print(grade, "%s", grade.summary())); err != nil || r.Passed == len(checks) {
 		return err
 	}
 	if grade.Explore != "" && f.explore && !p.JSON && isInteractive(c.OutOrStdout()) {

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -66,4 +67,30 @@ func TestLanguageWithoutSkeleton(t *testing.T) {
 		}
 	}
 	labProgram.Expect(t, "lab grade my-raft", cli.ExitUnavailable, `correct "build" or "run" in `+filepath.Join("my-raft", "protocol.json"))
+}
+
+// startPython writes the workspace my-raft with a correct solution, changed by pairs of old and new text.
+func startPython(t *testing.T, edits ...string) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip(err)
+	}
+	solution, err := os.ReadFile("internal/lab/testdata/pythonraft/raft.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(t.TempDir())
+	labProgram.Succeeds(t, "lab", "start", "raft", "--language", "python")
+	writeLabFile(t, "my-raft/raft.py", strings.NewReplacer(edits...).Replace(string(solution)))
+}
+
+// TestMemoryOfProgram has a program that needs more than a worker's share of 256 MiB, but less than the whole.
+func TestMemoryOfProgram(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	startPython(t, "MAX_ENTRIES = 64", "MAX_ENTRIES, TABLE = 64, []", "    def tick(self):\n",
+		"    def tick(self):\n        if not TABLE: TABLE.append(b'x' * (140 << 20)); __import__('time').sleep(0.5)\n")
+	gradeLab(t, 0, "my-raft", "--check", "lone-leader", "--memory-mib", "256")
+	r := gradeLab(t, cli.ExitNo, "my-raft", "--check", "lone-leader", "--memory-mib", "128").Checks[0]
+	if r.Verdict != lab.Limit || !strings.Contains(r.Reason, "more than 128 MiB") {
+		t.Errorf("got %+v, want the limit on memory", r)
+	}
 }

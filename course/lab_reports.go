@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,12 +25,15 @@ func (f *reportFiles) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&f.gradescope, "gradescope", "", "also write the grade to `FILE` as Gradescope's results.json")
 }
 
-// empty creates or truncates the files, so that a run without a score can't leave an earlier submission's grade.
-func (f *reportFiles) empty() error {
+// killed is the reason in every report but the last. A reader sees that reason only if the grader had no chance to give another.
+const killed = "grading did not finish: the grader is still running, or was killed; check the time and memory limits of its container"
+
+// begin writes reports without a check, so that no failure can leave an invalid file or an earlier submission's grade.
+func (f *reportFiles) begin() error {
 	if err := errors.Join(checkReplaceable("--junit", f.junit), checkReplaceable("--gradescope", f.gradescope)); err != nil {
 		return err
 	}
-	if err := errors.Join(writeReport("--junit", f.junit, nil), writeReport("--gradescope", f.gradescope, nil)); err != nil {
+	if err := f.withoutStreams().write(nil, withoutLab(killed)); err != nil {
 		return err
 	}
 	junit, _ := os.Stat(f.junit) // SameFile reports false for a file that was not named
@@ -37,6 +41,38 @@ func (f *reportFiles) empty() error {
 		return errors.New("--junit and --gradescope name the same file; name two files")
 	}
 	return nil
+}
+
+func withoutLab(reason string) *lab.Report {
+	return &lab.Report{Lab: "lab", MaxScore: lab.FullMarks, Unfinished: reason}
+}
+
+// refuse reports why grading can't begin, and returns that error.
+func (f *reportFiles) refuse(err error) error {
+	return errors.Join(err, f.write(nil, withoutLab("No check was run. Compare the names of the submitted files with the handout.\n"+err.Error())))
+}
+
+// update writes the grade so far.
+func (f *reportFiles) update(l *lab.Lab, r *lab.Report) {
+	r.Unfinished = killed
+	_ = f.withoutStreams().write(l, r) // the last write reports an error that lasts
+}
+
+// withoutStreams omits pipes and devices, which receive only the last report.
+func (f *reportFiles) withoutStreams() *reportFiles {
+	files := *f
+	for _, name := range []*string{&files.junit, &files.gradescope} {
+		if isStream(*name) {
+			*name = ""
+		}
+	}
+	return &files
+}
+
+func isStream(name string) bool {
+	info, err := os.Stat(name)
+	stdout, _ := os.Stdout.Stat() // /dev/stdout may lead to a regular file
+	return err == nil && (!info.Mode().IsRegular() && !info.IsDir() || os.SameFile(info, stdout))
 }
 
 // reportStart matches the beginning of a report of either kind.
@@ -53,7 +89,11 @@ func checkReplaceable(flag, name string) error {
 	return nil
 }
 
+// write replaces the reports. l is nil if the lab is unknown.
 func (f *reportFiles) write(l *lab.Lab, r *lab.Report) error {
+	if *f == (reportFiles{}) {
+		return nil
+	}
 	junit, xmlErr := xml.MarshalIndent(junitOf(l, r), "", "  ")
 	gradescope, jsonErr := json.MarshalIndent(gradescopeOf(l, r), "", "  ")
 	if err := errors.Join(xmlErr, jsonErr); err != nil {
@@ -68,14 +108,42 @@ func writeReport(flag, name string, data []byte) error {
 	if name == "" {
 		return nil
 	}
-	if err := os.WriteFile(name, data, 0o666); err != nil {
+	if err := replaceFile(name, data); err != nil {
 		return fmt.Errorf("%s: %w; name a writable file in an existing directory", flag, err)
 	}
 	return nil
 }
 
+// replaceFile renames a new file over the old file, so that a kill leaves one of the two. It writes in place only where
+// that is impossible: to a stream, in a read-only directory, or to a file that is mounted into a container.
+func replaceFile(name string, data []byte) error {
+	old, err := os.Stat(name)
+	if isStream(name) {
+		return os.WriteFile(name, data, 0o666)
+	}
+	mode := os.FileMode(0o666)
+	if err == nil {
+		mode = old.Mode().Perm()
+	}
+	if target, err := filepath.EvalSymlinks(name); err == nil {
+		name = target
+	}
+	next := fmt.Sprintf("%s.%d.tmp", name, os.Getpid())
+	if f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode); err == nil {
+		defer os.Remove(next)
+		_, err = f.Write(data)
+		if err = errors.Join(err, f.Close()); err != nil || os.Rename(next, name) == nil {
+			return err
+		}
+	}
+	return os.WriteFile(name, data, mode)
+}
+
 // allResults has a result for each check of the lab, because a check that was not run lowers the score too.
 func allResults(l *lab.Lab, r *lab.Report) (results []lab.Result) {
+	if l == nil {
+		return nil
+	}
 	for _, c := range l.Checks() {
 		result := lab.Result{Name: c.Name, Stage: c.Stage, Verdict: lab.Skipped, Reason: "the check was not run"}
 		if i := slices.IndexFunc(r.Checks, func(r lab.Result) bool { return r.Name == c.Name }); i >= 0 {
@@ -147,6 +215,10 @@ func junitOf(l *lab.Lab, r *lab.Report) (all junitSuites) {
 	for _, result := range allResults(l, r) {
 		byStage[result.Stage].add(&result)
 	}
+	if s := all.Suites[0]; r.Unfinished != "" { // a CI system would take skipped cases alone for a success
+		s.Tests, s.Errors = s.Tests+1, 1
+		s.Cases = append(s.Cases, junitCase{Name: "grading", Class: s.Name, Error: &junitProblem{Message: r.Unfinished}})
+	}
 	return all
 }
 
@@ -186,7 +258,9 @@ func gradescopeOf(l *lab.Lab, r *lab.Report) gradescopeResults {
 		g.Output = "The code does not compile or start:\n" + r.CompileErrors
 		return g
 	}
-	g.Output = labGrade{Report: r}.scores()
+	if g.Output = r.Unfinished; l != nil {
+		g.Output = labGrade{Report: r}.scores() + r.Unfinished
+	}
 	for _, result := range allResults(l, r) {
 		test := gradescopeTest{Name: result.Name, Status: "passed", Output: result.Reason}
 		if result.Stage != "" {
@@ -194,6 +268,9 @@ func gradescopeOf(l *lab.Lab, r *lab.Report) gradescopeResults {
 		}
 		if result.Verdict != lab.Passed {
 			test.Status, test.Output = "failed", failureText(&result)
+		}
+		if result.Verdict == lab.Skipped { // Gradescope has no status for such a test
+			test.Name += " (not run)"
 		}
 		g.Tests = append(g.Tests, test)
 	}

@@ -1,6 +1,7 @@
 package course
 
 import (
+	"context"
 	"encoding/json"
 	"encoding/xml"
 	"os"
@@ -85,10 +86,53 @@ func TestReportFilesWithoutScore(t *testing.T) {
 			t.Errorf("%q: want a usage error with %q, got %v", args, want, err)
 		}
 	}
-	if data, err := os.ReadFile("results.json"); err != nil || len(data) > 0 {
+	if data, err := os.ReadFile("results.json"); !strings.Contains(string(data), `"score": 0,`) {
 		t.Errorf("want the earlier grade to be erased, got %q, %v", data, err)
 	}
 	if data, err := os.ReadFile("raft.py"); len(data) == 0 {
 		t.Errorf("want a file that is no report to be kept, got %q, %v", data, err)
 	}
+}
+
+func TestReportsOfUnfinishedGrades(t *testing.T) {
+	dir, _ := startLab(t)
+	if err := os.Rename(dir, "w"); err != nil {
+		t.Fatal(err)
+	}
+	const flags = " --junit junit.xml --gradescope results.json"
+	labProgram.Expect(t, "lab grade ."+flags, cli.ExitUsage)
+	requireReports(t, []string{`errors="1"`, "not a lab workspace"}, []string{`"score": 0,`, "names of the submitted files"})
+	labProgram.Expect(t, "lab grade w --timeout 1ns"+flags, cli.ExitUnavailable, "raise --timeout")
+	requireReports(t, []string{`errors="1"`, "<skipped"}, []string{`"score": 0,`, "time limit of 1ns", "even-split (not run)"})
+	t.Setenv("PATH", "")
+	labProgram.Expect(t, "lab grade w"+flags, cli.ExitUnavailable)
+	requireReports(t, []string{"install Go"}, []string{"install Go"})
+}
+
+// onOutput calls a function with each text that is written.
+type onOutput func(string)
+
+func (f onOutput) Write(p []byte) (int, error) {
+	f(string(p))
+	return len(p), nil
+}
+
+// TestReportsDuringGrade reads the files that a kill would leave, and then interrupts the grader.
+func TestReportsDuringGrade(t *testing.T) {
+	startPython(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	soFar := []string{`lone-candidate", "status": "passed"`, "lone-reader (not run)"}
+	root := labProgram.Root()
+	root.SetArgs(strings.Fields("lab grade my-raft --check lone-* --junit junit.xml --gradescope results.json"))
+	root.SetOut(onOutput(func(text string) {
+		if strings.Contains(text, "lone-candidate") {
+			requireReports(t, []string{"was killed"}, append(soFar, "was killed"))
+			cancel()
+		}
+	}))
+	if err := root.ExecuteContext(ctx); cli.ExitCode(err) != cli.ExitUnavailable {
+		t.Errorf("got %v, want an unfinished grade", err)
+	}
+	requireReports(t, []string{"canceled"}, append(soFar, "canceled"))
 }

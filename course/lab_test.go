@@ -158,6 +158,8 @@ func TestLabErrors(t *testing.T) {
 		{[]string{"start", "vote", dir}, cli.ExitNo, "is not empty"},
 		{[]string{"grade", "."}, cli.ExitUsage, "not a lab workspace"},
 		{[]string{"grade", dir, "--check", "none"}, cli.ExitUsage, "even-split"},
+		{[]string{"grade", dir, "--memory-mib", "1"}, cli.ExitUsage, "use 128 to"},
+		{[]string{"grade", dir, "--timeout", "-1s"}, cli.ExitUsage, "is negative"},
 		{[]string{"grade", dir}, cli.ExitUnavailable, "install Go"},
 		{[]string{"list", "-o", "yaml"}, cli.ExitUsage, "text or json"},
 	} {
@@ -192,7 +194,7 @@ func TestLabEndToEnd(t *testing.T) {
 		{"panic", "crashed", "my panic"},
 		{"exit", lab.Exited, "ended before the run"},
 		{"recurse", lab.Exited, "stack overflow"},
-		{"allocate", lab.Limit, "more than 1 GiB"},
+		{"allocate", lab.Limit, "more than 512 MiB"},
 	} {
 		t.Setenv("MISTAKE", c.mistake)
 		r := gradeLab(t, cli.ExitNo, dir, "--check", "three-members").Checks[0]

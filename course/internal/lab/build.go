@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/laboratory/external"
@@ -28,6 +29,8 @@ type Build struct {
 	program *external.Program
 	// cause is the result of suspect.
 	cause string
+	// memory is locked for reading by a check with a share of the memory, and for writing by a check with all of it.
+	memory sync.RWMutex
 }
 
 // CompileError has the compiler's messages about a student's file, with paths in the workspace, or the reason why a

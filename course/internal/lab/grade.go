@@ -3,7 +3,6 @@ package lab
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -75,6 +74,8 @@ type Report struct {
 	Seed uint32 `json:"seed,omitempty"`
 	// Budgets says which checks had a smaller budget than a solution in Go has.
 	Budgets string `json:"budgets,omitempty"`
+	// Unfinished says why grading ended before all selected checks had run.
+	Unfinished string `json:"unfinished,omitempty"`
 }
 
 // Report scores the results.
@@ -113,9 +114,6 @@ func (r *Report) ShortestFailure() (shortest *Result) {
 	return shortest
 }
 
-// workersMax bounds the memory of concurrent runs.
-const workersMax = 4
-
 // Grade runs the checks concurrently, and calls done with each result, in the order of the checks.
 func (b *Build) Grade(ctx context.Context, checks []Check, done func(Result)) (*Report, error) {
 	run := b.runAll
@@ -126,11 +124,16 @@ func (b *Build) Grade(ctx context.Context, checks []Check, done func(Result)) (*
 	if err != nil {
 		return nil, err
 	}
-	r := b.Lab.Report(results)
-	if r.Seed = b.Seed; b.External {
+	return b.Report(results), nil
+}
+
+// Report scores the results, and states the workspace's seeds and budgets.
+func (w *Workspace) Report(results []Result) *Report {
+	r := w.Lab.Report(results)
+	if r.Seed = w.Seed; w.External {
 		r.Budgets = stage.ExternalBudgets
 	}
-	return r, nil
+	return r
 }
 
 func (b *Build) runAll(ctx context.Context, checks []Check, done func(Result)) ([]Result, error) {
@@ -148,7 +151,7 @@ func (b *Build) runAll(ctx context.Context, checks []Check, done func(Result)) (
 		queue <- i
 	}
 	close(queue)
-	for range min(runtime.GOMAXPROCS(0), workersMax) {
+	for range b.workers() {
 		workers.Go(func() {
 			for i := range queue {
 				result, err := b.run(ctx, checks[i])
@@ -179,7 +182,7 @@ func (b *Build) runAll(ctx context.Context, checks []Check, done func(Result)) (
 	return results, nil
 }
 
-func (b *Build) run(ctx context.Context, c Check) (Result, error) {
+func (b *Build) attempt(ctx context.Context, c Check) (Result, error) {
 	judge := b.judge
 	if c.Stage != "" {
 		judge = b.judgeStageCheck

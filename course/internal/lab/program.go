@@ -76,7 +76,7 @@ func programHandout(start string) string {
 		"Host.Logf", "stderr", "`View`", "The view", "`Config`", "`config`", "`Start`", "`start`", "`Tick`", "`tick`", "`Synced`", "`synced`",
 		"`Campaign`", "`campaign`", "`Snapshot`", "`snapshot`", "`Read`", "`read`", "goroutine", "thread", "order of a map", "order of a hash table",
 		"without a panic", "without a crash", "the code panicked, misused the host", "the program ended, wrote invalid output, misused the host",
-		"; the process ended, for example with a stack overflow", "", "`crashed`, `exited`", "`crashed`", "too much CPU time or memory", "too much time",
+		"; the process ended, for example with a stack overflow", "", "`crashed`, `exited`", "`crashed`",
 	).Replace(text)
 }
 
@@ -95,8 +95,8 @@ func (b *Build) Protocol(ctx context.Context) consensus.Protocol {
 	return stage.Graded(b.program.Protocol(ctx))
 }
 
-// programCheckTime is real time, because no portable call measures the CPU time of a running process and its children.
-const programCheckTime = 15 * time.Minute
+// programCheckTime is real time. It only ends a program that sleeps in every call, and so never uses up its CPU time.
+const programCheckTime = 3 * time.Hour
 
 // perform does a job in a runner, or in this process for a program in another language. It returns the runner's output.
 func (b *Build) perform(ctx context.Context, job stage.Job, o *stage.Outcome) (output string, err error) {

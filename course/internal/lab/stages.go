@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
+	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
 	"github.com/holdfast-db/holdfast/internal/laboratory/suspect"
 )
 
@@ -179,6 +180,9 @@ func (b *Build) search(ctx context.Context, c Check) (o stage.Outcome, output st
 // Replay returns one run with its whole trace: the scenario in c.Run.Text, or else the shortest failure of a stage's
 // check, or else that check's first run.
 func (b *Build) Replay(ctx context.Context, c Check) (Result, error) {
+	budget := b.budget(1)
+	budget.Memory *= 4 // for the trace
+	ctx = runlimit.WithBudget(ctx, budget)
 	job := stage.Job{Scenario: c.Run.Text}
 	if job.Scenario == "" {
 		found, output, err := b.search(ctx, c)

@@ -27,6 +27,8 @@ type Workspace struct {
 	Seed uint32
 	// External is set if the solution of the lab "raft" is a program in another language than Go.
 	External bool
+	// MemoryMiB is the memory of all concurrent checks together; 0 means MemoryMiBDefault.
+	MemoryMiB int
 }
 
 // ErrNotEmpty means that Start would have to write among existing files.

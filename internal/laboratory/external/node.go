@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
+	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 )
 
 // nodeBytesMax bounds the output of one node, because the simulator keeps messages, records and traces in memory.
+// A budget replaces this bound, because a budget measures the memory itself.
 const nodeBytesMax = 256 << 20
 
 // node passes the calls of a consensus.Node to a program, and the effects of each reply to the host.
@@ -91,7 +93,7 @@ func (n *node) finish() (accepted bool) {
 			text, _, _ := canonical(line) // the line has been parsed
 			transcript(s.LastInput(), text)
 		}
-		if n.bytes += len(line); n.bytes > nodeBytesMax {
+		if n.bytes += len(line); n.bytes > nodeBytesMax && runlimit.BudgetOf(n.ctx) == nil {
 			return fmt.Errorf("the node's output exceeds %d MiB in total; send, write, show and log only what is new", nodeBytesMax>>20)
 		}
 		valid = r

@@ -21,6 +21,7 @@ const (
 var (
 	errExited     = errors.New("exited")
 	errHung       = errors.New("hung")
+	errBudget     = errors.New("over budget")
 	errCanceled   = errors.New("canceled")
 	errLongReply  = errors.New("long reply")
 	errLongStderr = errors.New("long stderr")
@@ -42,7 +43,9 @@ type process struct {
 	probe      [1]byte
 
 	current atomic.Pointer[wait] // nil between exchanges
-	once    sync.Once
+	// stopping is the exceeded limit, from the moment at which watch asks the program for its stack.
+	stopping atomic.Pointer[error]
+	once     sync.Once
 }
 
 // wait holds the limits of one exchange.
@@ -75,7 +78,7 @@ func startProcess(dir string, words []string) (*process, error) {
 		p.state = c.ProcessState
 		close(p.exited)
 	}()
-	go p.watch()
+	go p.watch(c.Process, stackSignal(words[0]))
 	return p, nil
 }
 
@@ -94,46 +97,24 @@ func (p *process) openFiles() (stdin, stdout, stderr *os.File, err error) {
 	return stdin, stdout, stderr, err
 }
 
-// watch kills the process when an exchange exceeds a limit. It counts its own polls instead of reading the clock, so the
-// time for which the whole machine stalls doesn't count.
-func (p *process) watch() {
-	const pollEvery = 50 * time.Millisecond
-	ticker := time.NewTicker(pollEvery)
-	defer ticker.Stop()
-	var last *wait
-	var waited time.Duration
-	for p.killed.Err() == nil {
-		<-ticker.C
-		w := p.current.Load()
-		if waited += pollEvery; w != last {
-			last, waited = w, 0
-		}
-		switch info, err := p.stderr.Stat(); {
-		case err == nil && info.Size() > p.stderrRead.Load()+2*stderrBytesMax: // takeStderr may be emptying the file
-			p.kill(errLongStderr)
-		case w == nil:
-		case w.ctx.Err() != nil:
-			p.kill(errCanceled)
-		case waited > w.limit:
-			p.kill(errHung)
-		}
-	}
-	// A descendant outside the process group may still hold the pipes.
-	p.stdin.Close()
-	p.stdout.Close()
-}
-
 // exchange writes a line, and returns the next line of stdout and the new text of stderr. After an error, the process
 // has ended. The reply is valid until the next exchange.
 func (p *process) exchange(ctx context.Context, input []byte, limit time.Duration) (reply []byte, stderr string, err error) {
 	p.current.Store(&wait{ctx, limit})
 	defer p.current.Store(nil)
 	_, _ = p.stdin.Write(input) // if the program has ended, stdout still has its last output
-	if !p.replies.Scan() || p.killed.Err() != nil {
+	replied := p.replies.Scan()
+	if limit := p.stopping.Load(); limit != nil {
+		return nil, p.lastWords(), *limit
+	}
+	if !replied || p.killed.Err() != nil {
 		if errors.Is(p.replies.Err(), bufio.ErrTooLong) {
 			p.kill(errLongReply)
 		}
 		<-p.exited // or watch kills a program that has only closed stdout
+		if limit := p.stopping.Load(); limit != nil {
+			p.kill(*limit)
+		}
 		p.kill(errExited)
 		return nil, p.takeStderr(), context.Cause(p.killed)
 	}

@@ -2,7 +2,8 @@
 // simulator on stdin and stdout; docs/lab/external.md is the specification.
 //
 //	program.go   the manifest, the build, and the idle processes
-//	process.go   one process: its pipes, its stderr and its time limit
+//	process.go   one process: its pipes and its stderr
+//	limits.go    the time and memory of a process, and the stack of a process that hangs
 //	session.go   the use of a process by one run or search, and the faults of a program
 //	node.go      the calls of a consensus.Node as lines
 //	features.go  the optional methods of that Node
@@ -104,6 +105,9 @@ func command(ctx context.Context, dir string, words []string) *exec.Cmd {
 	c.Cancel = func() error { return platform.SignalGroup(c.Process, syscall.SIGKILL) }
 	// Python would order a set of strings differently in each process, so a seed would not repeat in the next command.
 	c.Env = append(c.Environ(), "PYTHONHASHSEED=0")
+	c.Env = append(c.Env, "NODE_OPTIONS=--trace-sigint "+os.Getenv("NODE_OPTIONS")) // see stackSignal
+	// Java would let its garbage grow with the machine's memory. The user's options come later, and so take precedence.
+	c.Env = append(c.Env, "JDK_JAVA_OPTIONS=-XX:MaxNewSize=32m "+os.Getenv("JDK_JAVA_OPTIONS"))
 	return c
 }
 
@@ -201,7 +205,7 @@ func (p *Program) acquire(ctx context.Context) (proc *process, err error) {
 func (p *Program) release(proc *process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.running[proc] {
+	if p.running[proc] && proc.stopping.Load() == nil {
 		p.idle = append(p.idle, proc)
 	}
 }
@@ -211,6 +215,17 @@ func (p *Program) end(proc *process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.running, proc)
+}
+
+// EndIdle ends the processes that no run uses, which frees their memory.
+func (p *Program) EndIdle() {
+	p.mu.Lock()
+	idle := p.idle
+	p.idle = nil
+	p.mu.Unlock()
+	for _, proc := range idle {
+		p.end(proc)
+	}
 }
 
 // Close ends all processes, and their children.

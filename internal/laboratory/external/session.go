@@ -110,6 +110,8 @@ func (s *session) describe(err error, line []byte, stderr string) *remote.Fault 
 	case errors.Is(err, errHung):
 		f.Check = remote.CheckHang
 		f.Text = fmt.Sprintf("The program did not reply to %s within %v. Look for an endless loop, or for a reply without a newline or a flush.", call, s.limit)
+	case errors.Is(err, errBudget):
+		f.Check, f.Text = remote.CheckHang, fmt.Sprintf("The program exceeded its memory or CPU time at %s. Look for an endless loop, or for data that grows without end.", call)
 	case errors.Is(err, errCanceled):
 		f.Check, f.Text = remote.CheckHang, fmt.Sprintf("The program was stopped at %s: %v.", call, cmp.Or(context.Cause(s.ctx), errClosed))
 	case errors.Is(err, errLongReply):

@@ -2,6 +2,7 @@ package rebuild
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -57,8 +58,11 @@ const (
 	filmCPU   = time.Minute
 	shrinkCPU = 10 * time.Minute
 	// elapsedFactor bounds the elapsed time, for a process that sleeps or whose watchdog doesn't run.
-	elapsedFactor = 15
+	elapsedFactor = 60
 )
+
+// memoryMax applies to a process whose context has no budget.
+const memoryMax = 1 << 30
 
 // Judge simulates a run.
 func (r Runner) Judge(ctx context.Context, run Run) (o Outcome, err error) {
@@ -104,9 +108,10 @@ func (r Runner) call(ctx context.Context, job string, cpu time.Duration, request
 	limited, cancel := context.WithTimeout(ctx, elapsedFactor*cpu)
 	defer cancel()
 	var printed tail
+	budget := cmp.Or(runlimit.BudgetOf(ctx), &runlimit.Budget{Memory: memoryMax})
 	c := exec.CommandContext(limited, string(r), job, result)
 	c.Dir, c.Stdin, c.Stdout, c.Stderr = dir, bytes.NewReader(input), &printed, &printed
-	c.Env = append(c.Environ(), runlimit.Environment(report, cpu)...)
+	c.Env = append(c.Environ(), runlimit.Environment(report, cpu, budget.Memory)...)
 	c.Env = append(c.Env, CrashEnvironment())
 	c.SysProcAttr, c.WaitDelay = platform.ChildAttributes(syscall.SIGKILL), 10*time.Second
 	if err := c.Start(); err != nil {
@@ -120,6 +125,9 @@ func (r Runner) call(ctx context.Context, job string, cpu time.Duration, request
 	}
 	if text, err := os.ReadFile(report); err == nil {
 		reason, stacks, _ := strings.Cut(string(text), "\n")
+		if reason == runlimit.MemoryReason(budget.Memory) {
+			budget.OutOfMemory.Store(true)
+		}
 		return output, &Aborted{Limit: true, Reason: reason, Stacks: stacks, Output: output}
 	}
 	response := Response{Value: value}

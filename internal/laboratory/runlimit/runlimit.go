@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"strconv"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
@@ -20,8 +21,8 @@ import (
 const (
 	reportVariable = "RUN_LIMIT_REPORT"
 	cpuVariable    = "RUN_LIMIT_CPU"
+	memoryVariable = "RUN_LIMIT_MEMORY"
 
-	memoryMax = 1 << 30
 	stackMax  = 64 << 20
 	pollEvery = 20 * time.Millisecond
 	// A simulation allocates all the time. A process has stalled if it uses this much CPU time without allocating, or if
@@ -31,8 +32,8 @@ const (
 
 // Environment returns the variables that limit a child. A child that exceeds a limit writes the reason on the first
 // line of the report file, followed by the stacks of its goroutines, and exits.
-func Environment(report string, cpu time.Duration) []string {
-	return []string{reportVariable + "=" + report, cpuVariable + "=" + cpu.String()}
+func Environment(report string, cpu time.Duration, memory int64) []string {
+	return []string{reportVariable + "=" + report, cpuVariable + "=" + cpu.String(), memoryVariable + "=" + strconv.FormatInt(memory, 10)}
 }
 
 func init() {
@@ -40,18 +41,19 @@ func init() {
 	if err != nil {
 		return
 	}
+	memory, _ := strconv.ParseInt(os.Getenv(memoryVariable), 10, 64) // Environment sets all variables
 	debug.SetMaxStack(stackMax)
-	debug.SetMemoryLimit(memoryMax / 2) // garbage alone must not reach memoryMax
+	debug.SetMemoryLimit(memory / 2) // garbage alone must not reach the limit
 	go func() {
-		reason := await(cpu)
+		reason := await(cpu, memory)
 		_ = os.WriteFile(os.Getenv(reportVariable), fmt.Appendf(nil, "%s\n%s", reason, stacks()), 0o600) // without it, the parent reports an exit
 		os.Exit(1)
 	}()
 }
 
 // await returns when the process has exceeded a limit.
-func await(cpu time.Duration) (reason string) {
-	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+func await(cpu time.Duration, memory int64) (reason string) {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	var allocated uint64
 	var waited, usedBefore time.Duration // the polls since the last allocation; the CPU time at that allocation
 	for {
@@ -69,8 +71,8 @@ func await(cpu time.Duration) (reason string) {
 			allocated = samples[1].Value.Uint64()
 		}
 		switch {
-		case samples[0].Value.Uint64() > memoryMax:
-			return "the run allocated more than 1 GiB"
+		case samples[0].Value.Uint64()-samples[2].Value.Uint64() > uint64(memory):
+			return MemoryReason(memory)
 		case stalled:
 			return fmt.Sprintf("the run made no progress for %v", stalledMax)
 		case used > cpu:

@@ -1,6 +1,6 @@
 //go:build !linux && !windows
 
-package proc
+package procusage
 
 import (
 	"fmt"
