@@ -2,6 +2,7 @@ package operator
 
 import (
 	"slices"
+	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -55,6 +56,7 @@ var actions = []action{
 	{"damage-snapshots", anyMachines, 0, offline(each((*machine).damageSnapshots))},
 	{"damage-entry", anyMachines, 0, offline(each((*machine).damageEntry))},
 	{"set-aside-killed", anyMachines, 0, each((*machine).setAsideKilled)},
+	{"terminate", anyMachines, 0, each((*machine).terminate)},
 	{"misdirect", oneMachine, 0, each((*machine).misdirect)},
 	{"block", someDials, 0, (*world).block},
 	{"move", anyMachines, 0, each((*machine).move)},
@@ -91,6 +93,21 @@ func disable(how ending) func(*world, step) {
 		m.enabled = false
 		m.halt(how)
 	})
+}
+
+// cancelWithin allows for the requests to peers that precede the next pause of a start. The simulator doesn't cancel them.
+const cancelWithin = time.Minute
+
+// terminate is a stop that lets a start in progress return by itself, as after SIGTERM.
+func (m *machine) terminate() {
+	m.enabled = false
+	if p := m.process; p != nil && p.Started == nil {
+		p.host.Cancel()
+		if !m.w.runUntil(cancelWithin, func() bool { return p.ended || p.Started != nil }) {
+			m.w.fail(uncanceled, "%v still waits %v after its start was canceled", m, cancelWithin)
+		}
+	}
+	m.halt(shutdown)
 }
 
 func expect(otherwise string, holds func(*machine) bool) func(*world, step) {

@@ -94,12 +94,12 @@ func (w *world) backupContent() *state.Import {
 // recoverCluster runs `holdfast recover`.
 func (m *machine) recoverCluster() {
 	m.replaceData(func(c replica.Config) (*entry, error) {
-		found, err := replica.Salvage(c.FS, dataDir, dataDir)
+		found, err := replica.Salvage(c.FS, dataDir, m.w.logDir())
 		if err != nil {
 			return nil, err
 		}
 		c.Cluster, c.Initial = c.Rand.Uint64()|1, raft.Configuration{}
-		return m.w.read(m.volume, dataDir).last, found.Begin(c, 1000)
+		return m.w.read(m.volume, "").last, found.Begin(c, 1000)
 	})
 }
 
@@ -111,10 +111,9 @@ func (m *machine) setAside() {
 // setAsideKilled kills `holdfast recover --set-aside` after it has moved one segment. The next start must finish the move.
 func (m *machine) setAsideKilled() {
 	m.halt(shutdown)
-	v := m.volume
-	m.w.must(v.fs.MkdirAll(dataDir))
+	v, dirs := m.volume, m.makeDirs()
 	v.fs.SetInjector(disk.FailOn(disk.OpRename, ".wal", 2, 1, disk.ErrStopped))
-	_, err := recovery.Replace(v.fs, dataDir)
+	_, err := recovery.Replace(v.fs, dirs...)
 	v.fs.Kill()
 	v.unread, v.interrupted, v.sawForce, m.w.wiped = true, err != nil, false, true
 }
@@ -124,15 +123,15 @@ func (m *machine) setAsideKilled() {
 func (m *machine) replaceData(prepare func(replica.Config) (*entry, error)) {
 	m.halt(shutdown)
 	w, v, c := m.w, m.volume, m.config()
-	c.Dir = recovery.Prepared(dataDir)
-	w.must(v.fs.MkdirAll(dataDir))
+	c.Dir, c.LogDir = recovery.Prepared(c.Dir), recovery.Prepared(c.LogDir)
+	dirs := m.makeDirs()
 	source, err := prepare(c)
 	if err != nil {
 		w.logf("the command fails on %v: %v", m, err)
-		w.must(recovery.DropPrepared(v.fs, dataDir))
+		w.must(recovery.DropPrepared(v.fs, dirs...))
 		return
 	}
-	_, err = recovery.Replace(v.fs, dataDir)
+	_, err = recovery.Replace(v.fs, dirs...)
 	w.must(err)
 	v.unread, v.sawForce, w.wiped = true, false, true
 	if source != nil {
@@ -151,7 +150,7 @@ func (m *machine) damageEntry() {
 	for e != nil && len(e.keys) == 0 {
 		e = e.parent
 	}
-	m.damage(dataDir, func(data []byte) int {
+	m.damage(m.w.logDir(), func(data []byte) int {
 		if e == nil {
 			return -1
 		}

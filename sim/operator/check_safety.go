@@ -78,7 +78,7 @@ func (w *world) storedWrites(ends ...*entry) func(*ack) bool {
 				return false
 			}
 			v := unread[0].volume
-			if ends, unread = append(ends, w.readAll(v, dataDir)...), unread[1:]; v.interrupted {
+			if ends, unread = append(ends, w.readAll(v, "")...), unread[1:]; v.interrupted {
 				ends = append(ends, v.last)
 			}
 		}

@@ -33,6 +33,7 @@ var (
 	forcedWrongly = check{sim.Unsafe, "force"}
 	unavailable   = check{sim.Stuck, "majority serves"}
 	disconnected  = check{sim.Stuck, "two hops"}
+	uncanceled    = check{sim.Stuck, "canceled start"}
 	unexpected    = check{sim.Stuck, "expectation"}
 )
 

@@ -70,6 +70,7 @@ func (m *machine) config() replica.Config {
 	w := m.w
 	c := replica.DefaultConfig()
 	c.FS, c.Dir, c.Rand = m.volume.fs, dataDir, rand.New(rand.NewPCG(w.rand.Uint64(), 0))
+	c.LogDir = w.logDir()
 	c.Member, c.Cluster = raft.NodeID(m.number), 0xc000|uint64(m.listed)
 	for _, other := range w.pick(m.listed) {
 		c.Initial.Members = append(c.Initial.Members, raft.Member{ID: raft.NodeID(other.number), Voter: true, Address: other.url})
@@ -86,6 +87,23 @@ func (m *machine) config() replica.Config {
 		c.SnapshotLogBytesMin = 128 << 10 // other sequences keep their whole log
 	}
 	return c
+}
+
+// logDir returns the directory of each member's WAL. A separate directory is on the same volume as dataDir.
+func (w *world) logDir() string {
+	if w.sequence.walDir {
+		return "/wal"
+	}
+	return dataDir
+}
+
+// makeDirs creates and returns the data directory, followed by the WAL directory if that is separate.
+func (m *machine) makeDirs() []string {
+	dirs := slices.Compact([]string{dataDir, m.w.logDir()})
+	for _, dir := range dirs {
+		m.w.must(m.volume.fs.MkdirAll(dir))
+	}
+	return dirs
 }
 
 // supervise starts a process on every enabled machine that has none.

@@ -89,6 +89,15 @@ func TestRandom(t *testing.T) {
 	}
 }
 
+func TestRandomWithWALDirectoryAndCanceledStarts(t *testing.T) {
+	t.Parallel()
+	var r Runner
+	vary := strings.NewReplacer(":", " wal-dir:", "stop", "terminate")
+	for seed := range *seeds / 2 {
+		mustPass(t, &r, mustParse(t, vary.Replace(Random(0, seed+1).String())))
+	}
+}
+
 func TestPrintedSequenceReplaysTheRun(t *testing.T) {
 	trace := func(s Sequence) string {
 		var out strings.Builder

@@ -20,6 +20,7 @@ type Sequence struct {
 	noRelay bool
 	slow    bool // handshakes take time
 	tiny    bool // snapshot thresholds and message sizes
+	walDir  bool // the WAL has its own directory
 	steps   []step
 }
 
@@ -95,6 +96,9 @@ func (s Sequence) String() string {
 	if s.slow {
 		head += " slow"
 	}
+	if s.walDir {
+		head += " wal-dir"
+	}
 	steps := make([]string, len(s.steps))
 	for i, st := range s.steps {
 		steps[i] = " " + st.String()
@@ -140,6 +144,8 @@ func parseHead(words []string) (Sequence, error) {
 		switch n, err := strconv.ParseUint(value, 10, 64); {
 		case word == "tiny":
 			s.tiny = true
+		case word == "wal-dir":
+			s.walDir = true
 		case word == "slow":
 			s.slow = true
 		case word == "no-relay":
@@ -149,7 +155,7 @@ func parseHead(words []string) (Sequence, error) {
 		case name == "members" && (n == 3 || n == 5):
 			s.members = int(n)
 		default:
-			return s, fmt.Errorf("unknown setting %q: use members=3, members=5, seed=NUMBER, tiny, slow or no-relay", word)
+			return s, fmt.Errorf("unknown setting %q: use members=3, members=5, seed=NUMBER, tiny, slow, wal-dir or no-relay", word)
 		}
 	}
 	return s, nil

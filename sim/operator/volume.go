@@ -46,14 +46,14 @@ func (v *volume) clone() *volume {
 // contentOf returns the current content of a volume's data directory.
 func (w *world) contentOf(v *volume) content {
 	if v.unread && !v.interrupted {
-		v.content, v.unread = w.read(v, dataDir), false
+		v.content, v.unread = w.read(v, ""), false
 	}
 	return v.content
 }
 
-// read places the readable data of one directory in the tree.
+// read places the readable data of one directory in the tree. dir is relative to the data and WAL directories.
 func (w *world) read(v *volume, dir string) (c content) {
-	log, err := wal.OpenSalvage(v.fs, dir)
+	log, err := wal.OpenSalvage(v.fs, path.Join(w.logDir(), dir))
 	if err != nil {
 		return c
 	}
@@ -63,7 +63,7 @@ func (w *world) read(v *volume, dir string) (c content) {
 	if prev.Index == 0 {
 		c.base = w.root
 	}
-	w.eachSnapshot(v, dir, func(r *snapshot.Reader) {
+	w.eachSnapshot(v, path.Join(dataDir, dir), func(r *snapshot.Reader) {
 		if id := r.Meta().Last; id == log.Last || id == prev || log.End(id) != id {
 			c.base = w.snapshots[r.Digest()]
 		}
@@ -84,7 +84,7 @@ func (w *world) read(v *volume, dir string) (c content) {
 
 // readAll returns the end of every log in a directory and below it, wherever data was set aside.
 func (w *world) readAll(v *volume, dir string) (ends []*entry) {
-	names, _ := v.fs.List(dir) // a file has no names
+	names, _ := v.fs.List(path.Join(w.logDir(), dir)) // a file has no names
 	if slices.Contains(names, "super") {
 		ends = append(ends, w.read(v, dir).last)
 	}

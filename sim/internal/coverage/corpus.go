@@ -129,7 +129,11 @@ func (t *tally) search(duration time.Duration, seed uint64, onlySites bool) {
 		if t.try(fmt.Sprintf("--seed %d --faults sites", seed)); onlySites {
 			continue
 		}
-		t.try(fmt.Sprintf("operators '%v'", operator.Random(0, seed)))
+		sequence := operator.Random(0, seed).String()
+		if seed%2 == 0 { // no random sequence has this setting and this action, so that seeds keep their meaning
+			sequence = strings.NewReplacer(":", " wal-dir:", "stop", "terminate").Replace(sequence)
+		}
+		t.try("operators '" + sequence + "'")
 		if seed%7 == 0 { // an ordinary seed takes several times as long
 			t.try(fmt.Sprint("--seed ", seed))
 		}

@@ -53,6 +53,9 @@ type Host struct {
 	tasks   []*task
 	waiting *recovery.Waiting
 	running *running
+
+	canceled bool
+	endSleep func() // ends the last Sleep of Start
 }
 
 // running is a member whose replica is open.
@@ -84,6 +87,15 @@ func (h *Host) Members(url string, done func(recovery.Roster, error)) {
 	h.spawn(func(t *task) { roster, err = t.Members(url) }, func() { done(roster, err) })
 }
 
+var errCanceled = errors.New("the start was canceled")
+
+// Cancel makes the current and every later Sleep fail, as SIGTERM does in the server.
+func (h *Host) Cancel() {
+	if h.canceled = true; h.endSleep != nil {
+		h.world.After(0, h.endSleep)
+	}
+}
+
 // Kill ends the process. Its coroutines unwind, and neither their deferred calls nor the replica
 // reach the disk any more. Kill may be called during a disk operation of Start. Every Host must be
 // killed eventually, because a suspended coroutine is not garbage collected.
@@ -101,7 +113,12 @@ func (h *Host) Kill() {
 func (t *task) Now() time.Duration { return t.host.world.Now() }
 
 func (t *task) Sleep(d time.Duration) error {
-	t.await(d, func(func()) {})
+	if !t.host.canceled {
+		t.await(d, func(wake func()) { t.host.endSleep = wake })
+	}
+	if t.host.canceled {
+		return errCanceled
+	}
 	return nil
 }
 
