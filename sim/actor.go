@@ -152,7 +152,7 @@ func (n *Node) stepActor(a *actor) {
 	a.turnTicks = a.ticks
 	n.tellTime(a)
 	for _, ev := range a.events {
-		a.machine.Step(ev, &a.out)
+		n.checker.stepAsDeclared(a, ev)
 	}
 	a.machine.Flush(&a.out)
 }

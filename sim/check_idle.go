@@ -29,3 +29,25 @@ func hasTimelyOutput(out *replica.Output) bool {
 	return len(out.Frames)+len(out.Jobs)+len(out.Timers)+len(out.Snapshots)+len(out.Trace) > 0 || out.Removed || out.Fatal != nil ||
 		slices.ContainsFunc(out.Events, func(ev replica.Event) bool { return !replica.BeginsSnapshot(ev) })
 }
+
+// stepAsDeclared passes an event to an actor, and checks what the replica has declared about the event (property V9).
+// The server delays an event that can wait, and handles a short event on a goroutine that reads from a peer.
+func (ck *nodeChecker) stepAsDeclared(a *actor, ev replica.Event) {
+	n, s := ck.n, stateOf(ck.n.rep)
+	if a.id != replica.ToApply || s == nil {
+		a.machine.Step(ev, &a.out)
+		return
+	}
+	short, work, output := replica.Short(ev), s.Work(), len(a.out.Events)+len(a.out.Frames)
+	a.machine.Step(ev, &a.out)
+	if replica.CanWait(ev) && len(a.out.Events)+len(a.out.Frames) > output {
+		n.w.fail(Stuck, "V9 events are as declared", uint8(n.id), "a %T that can wait had output", ev)
+	}
+	bytes := 0
+	for _, e := range replica.EntriesOf(ev) {
+		bytes += len(e.Data)
+	}
+	if short && s.Work()-work > int64(bytes) {
+		n.w.fail(Stuck, "V9 events are as declared", uint8(n.id), "a short event of %d bytes examined %d keys", bytes, s.Work()-work)
+	}
+}

@@ -1,6 +1,6 @@
 package main
 
-// idleMutants let a member sleep through ticks that have work.
+// idleMutants let a member sleep through ticks that have work, or misjudge the work of an event.
 var idleMutants = []mutant{
 	{id: "160a", name: "a leader sleeps through a heartbeat", edits: []edit{
 		{"raft/idle.go", "	return next - 1\n", "	return next\n"},
@@ -10,5 +10,8 @@ var idleMutants = []mutant{
 	}},
 	{id: "160c", name: "the ticks through which an actor slept count as a stall", tests: "./server/internal/member", run: "TestIdleActorsSleepThroughTicks", edits: []edit{
 		{"server/internal/member/clock.go", "passed > 1 && c.sleeping();", "false;"},
+	}},
+	{id: "160d", name: "a compaction or a range delete counts as a short event", edits: []edit{
+		{"server/replica/inline_events.go", " || !state.Short(e.Data) {", " && !state.Short(e.Data) {"},
 	}},
 }

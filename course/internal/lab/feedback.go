@@ -70,6 +70,7 @@ var invariantHarms = []harm{
 	{"V6 ", "a member that was added or restarted does not count toward a quorum, so the cluster tolerates fewer failures"},
 	{"V7 ", "with slow disks, the cluster elected no stable leader, so it accepts no writes"},
 	{"V8 ", "a member had work at a tick through which a server would sleep, so that work would be late"},
+	{"V9 ", "an event that a server would delay, or handle on a peer's connection, caused more work than it may"},
 }
 
 // stepHarms is keyed by the lines of the labs' scenarios.
