@@ -9,7 +9,7 @@ func (m *Mem) Volatile() []string {
 	defer m.mu.Unlock()
 	var names []string
 	for name, n := range m.names {
-		if m.durable[name] != n || len(n.pending) > 0 || len(n.stale) > 0 || m.renamed(name) {
+		if m.durable[name] != n || len(n.pending) > 0 || len(n.stale) > 0 || m.renamed(name, n) {
 			names = append(names, name)
 		}
 	}
@@ -17,7 +17,8 @@ func (m *Mem) Volatile() []string {
 	return names
 }
 
-// renamed reports whether an unsynced directory change involves name.
-func (m *Mem) renamed(name string) bool {
-	return slices.ContainsFunc(m.changes, func(c nameChange) bool { return c.new == name || c.old == name })
+// renamed reports whether an unsynced directory change could take name from the file n. The move of an earlier file of
+// that name could not.
+func (m *Mem) renamed(name string, n *inode) bool {
+	return slices.ContainsFunc(m.changes, func(c nameChange) bool { return c.new == name || c.old == name && c.node == n })
 }
