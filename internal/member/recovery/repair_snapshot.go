@@ -149,11 +149,18 @@ func (r *repair) setDamagedAside() error {
 		if file.Err == nil {
 			continue
 		}
-		if err := r.moveSnapshot(file.Last, replica.SnapshotDir, to); err != nil {
+		err := r.moveSnapshot(file.Last, replica.SnapshotDir, to)
+		moved := err == nil
+		if errors.Is(err, disk.ErrNoSpace) { // perhaps only a directory's sync has failed, and the next attempt must skip the file
+			moved, _ = hasFile(r.fs, path.Join(r.cfg.Dir, to), file.Name())
+		}
+		if moved {
+			r.disk.snapshots = slices.Delete(r.disk.snapshots, i, i+1)
+			r.host.Warn("set a damaged snapshot aside; check the disk's health", "file", path.Join(r.cfg.Dir, to, file.Name()))
+		}
+		if err != nil {
 			return err
 		}
-		r.disk.snapshots = slices.Delete(r.disk.snapshots, i, i+1)
-		r.host.Warn("set a damaged snapshot aside; check the disk's health", "file", path.Join(r.cfg.Dir, to, file.Name()))
 	}
 	return nil
 }

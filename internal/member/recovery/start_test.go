@@ -53,6 +53,26 @@ func TestNoStartRepeatsAFailedSync(t *testing.T) {
 	}
 }
 
+// The disk is full after a damaged snapshot was moved, so the repair tries again with the next peer.
+func TestRepairContinuesAfterPartialMove(t *testing.T) {
+	peer := committed(foundedLog(7))
+	peer.snapshots = []raft.Index{8}
+	own := peer
+	own.start, own.badSnapshots = 8, peer.snapshots
+	fs := own.store(t, 1)
+	fs.SetInjector(disk.FailOn(disk.OpSyncDir, setAsideDir, 1, 1, disk.ErrNoSpace))
+	started, err := newRepairHost(t, []storedMember{peer, peer}).start(fs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := started.Replica.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if kept, _ := fs.List("/data/set-aside/1/snap"); len(kept) != 1 {
+		t.Errorf("set aside %v, want the damaged snapshot", kept)
+	}
+}
+
 // readmittingHost has a quorum, which grants each request to rejoin.
 type readmittingHost struct{ *repairHost }
 
