@@ -98,7 +98,7 @@ func (m *Mem) PowerLoss(rng *rand.Rand, opts CrashOptions) {
 
 func (m *Mem) loseUnsynced(d *dice) {
 	for _, ch := range m.changes {
-		if d.keep() {
+		if d.keep(ch.label) {
 			applyName(m.durable, ch)
 		}
 	}
@@ -124,18 +124,22 @@ func (n *inode) crash(d *dice) {
 	for _, c := range pending {
 		switch c.kind {
 		case OpWrite:
+			if d.fates != nil {
+				size = max(size, n.chosenWrite(c, d.fates))
+				continue
+			}
 			n.crashWrite(c, d)
 			// The size is metadata, and may persist independently of the data.
-			if end := c.off + int64(c.size); end > size && d.keep() {
+			if end := c.off + int64(c.size); end > size && d.keep(c.label) {
 				size = end
 			}
 		case OpTruncate:
-			if d.keep() {
+			if d.keep(c.label) {
 				n.setSize(min(c.off, n.size))
 				size = c.off
 			}
 		case OpAllocate:
-			if d.keep() {
+			if d.keep(c.label) {
 				size = max(size, c.off)
 			}
 		}
@@ -202,6 +206,8 @@ func randomBytes(rng *rand.Rand, n int) []byte {
 type dice struct {
 	rng  *rand.Rand
 	opts CrashOptions
+	// fates, if set, makes the decisions instead.
+	fates Fates
 }
 
 func newDice(rng *rand.Rand, opts CrashOptions) *dice {
@@ -236,11 +242,17 @@ func (d *dice) write() fate {
 	return fate(d.rng.IntN(3))
 }
 
-func (d *dice) keep() bool {
+func (d *dice) keep(label any) bool {
+	if d.fates != nil {
+		return d.fates.Keep(label)
+	}
 	return d.opts.KeepAll || !d.opts.DropAll && d.rng.IntN(2) == 0
 }
 
 func (d *dice) rareKeep() bool {
+	if d.fates != nil {
+		return d.fates.KeepFailed()
+	}
 	return d.opts.KeepAll || !d.opts.DropAll && d.rng.IntN(4) == 0
 }
 

@@ -36,6 +36,7 @@ type Mem struct {
 	ops        uint64
 	inject     Injector
 	onOp       func(Op, error)
+	label      any // see SetLabel
 
 	// space is the limit for used, in bytes. A negative value means no limit.
 	space, used int64
@@ -47,6 +48,7 @@ type nameChange struct {
 	old, new string // the name that is removed, and the name that is created
 	node     *inode
 	op       uint64 // the number of the operation that made the change
+	label    any
 	// overtaken is set if a later rename of the file into another directory is already durable.
 	overtaken bool
 }
@@ -206,7 +208,7 @@ func (m *Mem) Create(name string) (File, error) {
 		}
 		node := newInode(name)
 		m.link(name, node)
-		m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node, op: m.ops})
+		m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node, op: m.ops, label: m.label})
 		f = m.handle(node)
 		return nil
 	})
@@ -269,7 +271,7 @@ func (m *Mem) Rename(oldname, newname string) error {
 		node.name = newname
 		m.unlink(oldname)
 		m.link(newname, node)
-		m.changes = append(m.changes, nameChange{kind: OpRename, old: oldname, new: newname, node: node, op: m.ops})
+		m.changes = append(m.changes, nameChange{kind: OpRename, old: oldname, new: newname, node: node, op: m.ops, label: m.label})
 		return nil
 	})
 }
@@ -285,7 +287,7 @@ func (m *Mem) Remove(name string) error {
 		m.used -= node.space()
 		node.linked = false
 		m.unlink(name)
-		m.changes = append(m.changes, nameChange{kind: OpRemove, old: name, node: node, op: m.ops})
+		m.changes = append(m.changes, nameChange{kind: OpRemove, old: name, node: node, op: m.ops, label: m.label})
 		return nil
 	})
 }
@@ -389,7 +391,7 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 		if m.names[name] == nil {
 			node := newInode(name)
 			m.link(name, node)
-			m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node, op: m.ops})
+			m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node, op: m.ops, label: m.label})
 		}
 		l = &memLock{m: m, name: name}
 		m.locks[name] = l

@@ -63,7 +63,7 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 			n = 0
 			return err
 		}
-		f.node.write(p[:n], off)
+		f.node.write(p[:n], off, f.m.label)
 		return nil
 	})
 	return n, err
@@ -93,7 +93,7 @@ func (f *memFile) Truncate(size int64) error {
 		if err := f.grow(size); err != nil {
 			return err
 		}
-		f.node.truncate(size)
+		f.node.truncate(size, f.m.label)
 		if after := f.node.space(); after < before && f.node.linked {
 			f.m.used += after - before
 		}
@@ -118,7 +118,7 @@ func (f *memFile) Allocate(size int64) error {
 		if err := f.grow(size); err != nil {
 			return err
 		}
-		f.node.allocate(size)
+		f.node.allocate(size, f.m.label)
 		return nil
 	})
 }

@@ -45,6 +45,7 @@ type change struct {
 	// The length and the data of an OpWrite. The data is split at the file's page boundaries.
 	size   int
 	pieces []page
+	label  any
 }
 
 // data returns the bytes of a write.
@@ -150,20 +151,20 @@ func (n *inode) setSize(size int64) {
 	n.size = size
 }
 
-func (n *inode) write(data []byte, off int64) {
+func (n *inode) write(data []byte, off int64, label any) {
 	pieces := n.put(data, off)
 	n.size = max(n.size, off+int64(len(data)))
-	n.record(change{kind: OpWrite, off: off, size: len(data), pieces: pieces})
+	n.record(change{kind: OpWrite, off: off, size: len(data), pieces: pieces, label: label})
 }
 
-func (n *inode) truncate(size int64) {
+func (n *inode) truncate(size int64, label any) {
 	n.setSize(size)
-	n.record(change{kind: OpTruncate, off: size})
+	n.record(change{kind: OpTruncate, off: size, label: label})
 }
 
-func (n *inode) allocate(size int64) {
+func (n *inode) allocate(size int64, label any) {
 	n.size = max(n.size, size)
-	n.record(change{kind: OpAllocate, off: size})
+	n.record(change{kind: OpAllocate, off: size, label: label})
 }
 
 // record adds a change, which reads already see, to the unsynced changes.

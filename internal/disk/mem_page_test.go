@@ -20,7 +20,7 @@ func TestSparseWritesReadBack(t *testing.T) {
 	const size = 4 * pageBytes
 	rng := rand.New(rand.NewPCG(1, 2))
 	n, want := newInode("f"), make([]byte, size)
-	n.allocate(size)
+	n.allocate(size, nil)
 	for step := range 2000 {
 		off, end := rng.IntN(size), size
 		if rng.IntN(2) == 0 {
@@ -30,7 +30,7 @@ func TestSparseWritesReadBack(t *testing.T) {
 		}
 		data := sparseBytes(rng, end-off)
 		copy(want[off:], data)
-		n.write(data, int64(off))
+		n.write(data, int64(off), nil)
 		if !bytes.Equal(n.pending[len(n.pending)-1].data(), data) {
 			t.Fatalf("step %d: the pending write of [%d,%d) differs from the data", step, off, end)
 		}
