@@ -33,14 +33,18 @@ The lab "raft" compiles all Go files in DIR/myraft, and scores each stage separa
 scores 0 if its first check fails, or if any of its checks finds the code unsafe. The limits
 below apply to each stage. --seed changes only the checks random-*.
 
+The lab "store" is scored in the same way, from the Go files in DIR/mystore. --seed changes
+its workloads and faults. --pictures draws each failure's disk operations, and the plots of
+the stage group-commit.
+
 A run fails if it takes 20 s of CPU time, needs more memory than --memory-mib, or stalls for
 5 s. After two such runs, the remaining checks are skipped. Concurrent checks share that
 memory; a check that needs more than its share runs again alone. The code runs with your
 permissions.
 
 If DIR has a protocol.json instead, the grader builds and runs that program, and needs no Go.
-A call may then compute or block for 10 s, and a check may take 10 minutes of CPU time. The
-checks search-* and random-* have smaller budgets, which the grade states.
+A call may then compute or block for 10 s, and a check may take 10 minutes of CPU time. In the
+lab "raft", the checks search-* and random-* have smaller budgets, which the grade states.
 
 --junit and --gradescope also write the grade for other programs. Their files are valid from
 the start, and are replaced after each check. If grading ends early, for example at --timeout,
@@ -64,11 +68,12 @@ type labGrade struct {
 
 type labGradeFlags struct {
 	exploreFlags
-	check   string
-	stage   string
-	seed    uint32
-	explore bool
-	reports reportFiles
+	check    string
+	stage    string
+	seed     uint32
+	explore  bool
+	reports  reportFiles
+	pictures pictureDir
 
 	memoryMiB int
 	timeout   time.Duration
@@ -79,7 +84,8 @@ func newLabGrade(sources *rebuild.Tree) *cobra.Command {
 	c := &cobra.Command{Use: "grade DIR", Short: "Test a solution in the simulator, and print its score", Long: labGradeHelp, Args: cli.ExactArgs(1)}
 	printer := addLabOutput(c)
 	c.Flags().StringVar(&f.check, "check", "", "run only this check, or the checks that match a pattern such as 'random-*'; the others count as not passed")
-	c.Flags().StringVar(&f.stage, "stage", "", "lab raft: run only this stage ("+strings.Join(lab.Raft.Stages, ", ")+")")
+	c.Flags().StringVar(&f.stage, "stage", "", "run only this stage (lab raft: "+strings.Join(lab.Raft.Stages, ", ")+"; lab store: "+strings.Join(lab.Store.Stages, ", ")+")")
+	c.Flags().StringVar((*string)(&f.pictures), "pictures", "", "lab store: also write each failure and plot to `DIR` as CHECK.svg")
 	addLabSeed(c, &f.seed)
 	c.Flags().BoolVar(&f.explore, "explore", true, "on a terminal, show the shortest failure in the explorer")
 	c.Flags().IntVar(&f.memoryMiB, "memory-mib", lab.MemoryMiBDefault, "the memory of all concurrent checks together, without the compiler")
@@ -119,6 +125,9 @@ func (f *labGradeFlags) selectChecks(dir string) (*lab.Workspace, []lab.Check, e
 	if w.MemoryMiB = f.memoryMiB; f.stage != "" {
 		checks, err = w.Lab.OfStage(f.stage, checks)
 	}
+	if err == nil {
+		err = f.pictures.prepare(w.Lab, checks)
+	}
 	return w, checks, err
 }
 
@@ -128,8 +137,8 @@ func openLab(dir, name string, seed uint32) (*lab.Workspace, []lab.Check, error)
 	if err != nil {
 		return nil, nil, cli.ExitWith(cli.ExitUsage, err)
 	}
-	if w.Seed = seed; seed != 0 && w.Lab != lab.Raft {
-		return nil, nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s has fixed seeds; omit --seed, which is for the lab raft", w.Lab.Name))
+	if w.Seed = seed; seed != 0 && w.Lab.Stages == nil {
+		return nil, nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s has fixed seeds; omit --seed, which is for the labs raft and store", w.Lab.Name))
 	}
 	matching := slices.DeleteFunc(w.Lab.Checks(), func(c lab.Check) bool {
 		matches, _ := path.Match(cmp.Or(name, "*"), c.Name) // a malformed pattern is reported as an unknown name
@@ -144,7 +153,7 @@ func openLab(dir, name string, seed uint32) (*lab.Workspace, []lab.Check, error)
 
 func buildLab(ctx context.Context, progress io.Writer, sources *rebuild.Tree, w *lab.Workspace) (*lab.Build, error) {
 	code := w.Lab.File()
-	if w.Lab == lab.Raft {
+	if w.Lab.Stages != nil {
 		code = w.Lab.Package + "/*.go"
 	}
 	if !w.External {
@@ -167,6 +176,7 @@ func (f *labGradeFlags) runChecks(ctx context.Context, c *cobra.Command, p *cli.
 	}
 	// This process keeps the messages of a program in another language. Its garbage must not fill the container.
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(f.memoryMiB) << 20 / 2))
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // below that limit, frequent collections of a small heap only cost time
 	var results []lab.Result
 	f.reports.update(w.Lab, w.Report(nil))
 	b, err := buildLab(ctx, c.ErrOrStderr(), f.sources, w)
@@ -204,7 +214,7 @@ func (f *labGradeFlags) grade(c *cobra.Command, p *cli.Printer, w *lab.Workspace
 		grade.ShortestFailure, grade.Explore = shortest.Name, labCommand("explore", w, shortest.Name)
 		grade.trace = labCommand("trace", w, shortest.Name)
 	}
-	if err := errors.Join(err, p.Print(grade, "%s", grade.summary())); err != nil || r.Passed == len(checks) {
+	if err := errors.Join(err, p.Print(grade, "%s", grade.summary()), f.pictures.write(r.Checks)); err != nil || r.Passed == len(checks) {
 		return err
 	}
 	if grade.Explore != "" && f.explore && !p.JSON && isInteractive(c.OutOrStdout()) {
@@ -311,7 +321,8 @@ func newLabExplore(sources *rebuild.Tree) *cobra.Command {
 		Use: "explore DIR CHECK", Short: "Step through one check of a lab, run on your code", Args: cli.ExactArgs(2),
 		Long: `Open one check of a lab in the explorer. Every run on the page uses the lab's file in DIR,
 as it was when the command started. In the lab "raft", the page shows the check's shortest
-failure, and CHECK may also be a scenario file.`,
+failure, and CHECK may also be a scenario file. In the lab "store", the page is a picture of
+the check's shortest failure, or its plot.`,
 		RunE: cli.Run(func(c *cobra.Command, args []string) error {
 			w, check, err := openLabRun(args[0], args[1], seed)
 			if err != nil {
@@ -337,8 +348,11 @@ failure, and CHECK may also be a scenario file.`,
 
 // showLab serves the explorer with the student's build until a signal arrives. The page opens at the failure, if any.
 func (f *exploreFlags) showLab(ctx context.Context, c *cobra.Command, b *lab.Build, check lab.Check) error {
-	if b.Lab == lab.Raft {
+	switch b.Lab {
+	case lab.Raft:
 		return f.showStageCheck(ctx, c, b, check)
+	case lab.Store:
+		return f.showStoreCheck(ctx, c, b, check)
 	}
 	outcome, err := b.Runner.Judge(ctx, check.Run)
 	if err != nil {

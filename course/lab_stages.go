@@ -22,10 +22,10 @@ import (
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
 
-// This file has the parts of "holdfast lab" that only the lab "raft" uses.
+// This file has the parts of "holdfast lab" that only the labs with stages use.
 
 func addLabSeed(c *cobra.Command, seed *uint32) {
-	c.Flags().Uint32Var(seed, "seed", 0, "lab raft: use set `N` of seeds for the random runs; no two sets share a seed")
+	c.Flags().Uint32Var(seed, "seed", 0, "labs raft and store: use set `N` of seeds for the random runs; no two sets share a seed")
 }
 
 // traceAfterSteps is the number of lines that show the last call, after the steps of a failure.
@@ -34,6 +34,7 @@ const traceAfterSteps = 5
 // stageSummary describes the failure to fix first, and gives the score of each stage.
 func (g labGrade) stageSummary() string {
 	var text strings.Builder
+	describePlots(&text, g.Checks...)
 	if f := g.StageFailure(); f != nil {
 		describeStageFailure(&text, f)
 		trace := f.Trace
@@ -44,7 +45,9 @@ func (g labGrade) stageSummary() string {
 		}
 		writeIndented(&text, "\nThe end of the trace:\n", strings.Join(trace, "\n"))
 	}
-	if g.Explore != "" {
+	if g.Explore != "" && g.Lab == lab.Store.Name {
+		fmt.Fprintf(&text, "\nsee the picture:        %s\nprint the whole trace:  %s\n", g.Explore, g.trace)
+	} else if g.Explore != "" {
 		fmt.Fprintf(&text, "\nstep through this run:  %s\nprint its whole trace:  %s\n", g.Explore, g.trace)
 	}
 	return text.String() + "\n" + g.stageScores()
@@ -78,6 +81,7 @@ func describeStageFailure(w io.Writer, f *lab.Result) {
 	describeFailure(w, f)
 	writeIndented(w, "", memberState.ReplaceAllString(f.Detail, "$1\n  $2"))
 	writeIndented(w, "\nThe steps that matter:\n", strings.Join(f.Steps, "\n"))
+	describeSequence(w, f)
 }
 
 // withoutHarms removes the comments that follow a scenario's statements, which describe failures that did not occur.
@@ -183,10 +187,13 @@ func explainStageFailure(a *explore.Answer) {
 
 const labTraceHelp = `Print one run of your code in the lab "raft": its scenario, and then every message, write,
 request, fault and line from Host.Logf. The run is the check's shortest failure, or else its
-first run. CHECK may also be a scenario file. The exit code is 1 if the run fails.`
+first run. CHECK may also be a scenario file. The exit code is 1 if the run fails.
+
+In the lab "store", print the calls and disk operations of the check's shortest failure, and
+the last 200 lines that your code printed.`
 
 func newLabTrace(sources *rebuild.Tree) *cobra.Command {
-	c := &cobra.Command{Use: "trace DIR CHECK", Short: `Print every event of one check of the lab "raft"`, Long: labTraceHelp, Args: cli.ExactArgs(2)}
+	c := &cobra.Command{Use: "trace DIR CHECK", Short: `Print every event of one check of the lab "raft" or "store"`, Long: labTraceHelp, Args: cli.ExactArgs(2)}
 	var seed uint32
 	addLabSeed(c, &seed)
 	printer := addLabOutput(c)
@@ -199,7 +206,7 @@ func newLabTrace(sources *rebuild.Tree) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if w.Lab != lab.Raft {
+		if w.Lab.Stages == nil {
 			return cli.ExitWith(cli.ExitUsage, fmt.Errorf(`lab %s has no traces; use "holdfast lab explore"`, w.Lab.Name))
 		}
 		return traceLab(c, p, sources, w, check)
@@ -215,6 +222,9 @@ func traceLab(c *cobra.Command, p *cli.Printer, sources *rebuild.Tree, w *lab.Wo
 		return err
 	}
 	defer b.Close()
+	if w.Lab == lab.Store {
+		return traceStore(ctx, p, b, check)
+	}
 	r, err := replayLab(ctx, b, check)
 	if err != nil {
 		return err

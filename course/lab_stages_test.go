@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
-var allLabs = flag.Bool("labs", false, "work on the lab raft outside a checkout (make labs)")
+var allLabs = flag.Bool("labs", false, "work on the labs raft and store outside a checkout (make labs)")
 
 func TestStageSummary(t *testing.T) {
 	text := labGrade{Report: lab.Raft.Report([]lab.Result{

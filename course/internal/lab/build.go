@@ -70,8 +70,8 @@ func (w *Workspace) Build(ctx context.Context, tree *rebuild.Tree) (*Build, erro
 }
 
 func (w *Workspace) changedFiles(sources fs.FS) (map[string][]byte, error) {
-	if w.Lab == Raft {
-		return w.raftFiles()
+	if w.Lab.Stages != nil {
+		return w.packageFiles()
 	}
 	s, err := w.Lab.strip(sources)
 	if err != nil {
@@ -109,8 +109,8 @@ func (w *Workspace) explain(err error) error {
 	if !errors.As(err, &failed) {
 		return err
 	}
-	if strings.Contains(failed.Output, path.Base(raftLinkFile)) {
-		return &CompileError{noProtocol}
+	if strings.Contains(failed.Output, path.Base(linkFile)) {
+		return &CompileError{w.Lab.unlinked}
 	}
 	ofPackage := regexp.MustCompile(`(?m)^# ` + regexp.QuoteMeta(checkout.ModulePath) + `/(?s:.*)\.go:\d+`)
 	if !ofPackage.MatchString(failed.Output) && !w.mentioned(failed.Output) && !strings.Contains(failed.Output, "import cycle") {
@@ -143,5 +143,5 @@ func (w *Workspace) locate(line string) (place, rest string) {
 
 // mentioned reports whether the output of the go command names a file of the student.
 func (w *Workspace) mentioned(output string) bool {
-	return strings.Contains(output, path.Base(w.Lab.File())) || w.Lab == Raft && strings.Contains(filepath.ToSlash(output), Raft.Package+"/")
+	return strings.Contains(output, path.Base(w.Lab.File())) || w.Lab.Stages != nil && strings.Contains(filepath.ToSlash(output), w.Lab.Package+"/")
 }

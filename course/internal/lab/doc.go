@@ -12,5 +12,6 @@
 // a simulated cluster rarely exposes needs a check in package unit. feedback.go has the sentences that students see.
 //
 // The lab [Raft] differs: the student writes a whole package against sim/consensus (raft.go), and package stage has the
-// checks. Its wrong solutions are edits of the short Raft, in raft_mistakes_test.go.
+// checks. Its wrong solutions are edits of the short Raft, in raft_mistakes_test.go. The lab [Store] is alike
+// (store.go), with package engine, the checks of package store, and solutions in testdata.
 package lab

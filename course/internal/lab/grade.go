@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
+	"github.com/holdfast-db/holdfast/course/internal/lab/store"
 	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 )
@@ -34,7 +35,7 @@ type Result struct {
 	Name    string `json:"name"`
 	Stage   string `json:"stage,omitempty"`
 	Verdict string `json:"verdict"`
-	// Invariant is the simulator's check that failed (sim/README.md).
+	// Invariant is the simulator's check that failed (sim/README.md), or a rule of package store.
 	Invariant string `json:"invariant,omitempty"`
 	// Reason is one sentence about the harm, or about the likely cause if the code breaks a rule of determinism. For a
 	// search that passes, Reason says how far the search got.
@@ -54,7 +55,13 @@ type Result struct {
 	Steps []string `json:"steps,omitempty"`
 	// At is the simulated time at which Scenario fails, in µs.
 	At int64 `json:"at_us,omitempty"`
+	// In the lab "store", Sequence has the calls and disk operations of a failure, and Plot has a measurement.
+	Sequence []store.Row `json:"sequence,omitempty"`
+	Plot     *store.Plot `json:"plot,omitempty"`
 }
+
+// canShow reports whether "holdfast lab explore" can show a check of a stage.
+func (r *Result) canShow() bool { return r.Scenario != "" || r.Sequence != nil || r.Plot != nil }
 
 // Report is a grade.
 type Report struct {
@@ -87,8 +94,8 @@ func (l *Lab) Report(results []Result) *Report {
 		}
 		r.Unsafe = r.Unsafe || result.Verdict == Unsafe
 	}
-	if l == Raft {
-		r.scoreStages()
+	if l.Stages != nil {
+		r.scoreStages(l)
 	} else if !r.Unsafe {
 		r.Score = FullMarks * r.Passed / r.Total
 	}
@@ -99,7 +106,7 @@ func (l *Lab) Report(results []Result) *Report {
 // whose process ended without a result. A run that reached a placeholder has nothing to show.
 func (r *Report) ShortestFailure() (shortest *Result) {
 	if r.Stages != nil {
-		if f := r.StageFailure(); f != nil && f.Scenario != "" {
+		if f := r.StageFailure(); f != nil && f.canShow() {
 			return f
 		}
 		return nil
@@ -117,7 +124,7 @@ func (r *Report) ShortestFailure() (shortest *Result) {
 // Grade runs the checks concurrently, and calls done with each result, in the order of the checks.
 func (b *Build) Grade(ctx context.Context, checks []Check, done func(Result)) (*Report, error) {
 	run := b.runAll
-	if b.Lab == Raft {
+	if b.Lab.Stages != nil {
 		run = b.runStages
 	}
 	results, err := run(ctx, checks, done)
@@ -130,7 +137,7 @@ func (b *Build) Grade(ctx context.Context, checks []Check, done func(Result)) (*
 // Report scores the results, and states the workspace's seeds and budgets.
 func (w *Workspace) Report(results []Result) *Report {
 	r := w.Lab.Report(results)
-	if r.Seed = w.Seed; w.External {
+	if r.Seed = w.Seed; w.External && w.Lab == Raft {
 		r.Budgets = stage.ExternalBudgets
 	}
 	return r
@@ -184,7 +191,9 @@ func (b *Build) runAll(ctx context.Context, checks []Check, done func(Result)) (
 
 func (b *Build) attempt(ctx context.Context, c Check) (Result, error) {
 	judge := b.judge
-	if c.Stage != "" {
+	if b.Lab == Store {
+		judge = b.judgeStore
+	} else if c.Stage != "" {
 		judge = b.judgeStageCheck
 	}
 	result, err := judge(ctx, c)
@@ -230,9 +239,11 @@ func (b *Build) stack(trace string) (places []string) {
 	return places
 }
 
-func lastLines(output string) []string {
+func lastLines(output string) []string { return lastLinesOf(output, linesMax) }
+
+func lastLinesOf(output string, n int) []string {
 	lines := strings.FieldsFunc(output, func(r rune) bool { return r == '\n' || r == '\r' })
-	lines = lines[max(0, len(lines)-linesMax):]
+	lines = lines[max(0, len(lines)-n):]
 	for i, line := range lines {
 		lines[i] = shortened(line)
 	}

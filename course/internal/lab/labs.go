@@ -23,8 +23,13 @@ type Lab struct {
 	Package string `json:"package"`
 	// Functions are left to the student. A method is written Type.method.
 	Functions []string `json:"functions"`
-	// Stages are graded separately. Only Raft has stages, and its student writes the whole package.
+	// Stages are graded separately. In a lab with stages, the student writes the whole package.
 	Stages []string `json:"stages,omitempty"`
+
+	// A lab with stages may import these packages of the module. link is the text of linkFile, and unlinked is the
+	// message if that file doesn't compile.
+	imports        []string
+	link, unlinked string
 
 	scenarios []string
 	units     []string // keys of unit.Checks
@@ -37,7 +42,7 @@ type Lab struct {
 var clusterSeeds = []uint64{1, 2, 3, 4, 5, 6, 7, 9}
 
 // All lists the labs in the order of their difficulty.
-var All = append(slices.Clip(Labs), Raft)
+var All = append(slices.Clip(Labs), Raft, Store)
 
 // Labs lists the labs that replace functions of Holdfast.
 var Labs = []*Lab{
@@ -130,13 +135,17 @@ type Check struct {
 	Name  string
 	About string
 	Run   rebuild.Run
-	Stage string // if set, Run is empty, and package stage has the check
+	Stage string // if set, Run is empty, and package stage or store has the check
+	whole bool   // see store.Job
 }
 
 // Checks returns the lab's scenarios, then its unit checks, then its seeds.
 func (l *Lab) Checks() (list []Check) {
-	if l == Raft {
+	switch l {
+	case Raft:
 		return stageChecks()
+	case Store:
+		return storeChecks()
 	}
 	for _, name := range l.scenarios {
 		text := embedded("scenarios/" + name + ".txt")
@@ -167,8 +176,11 @@ func (l *Lab) Check(name string) (Check, error) {
 
 // Handout returns the lab's instructions as Markdown.
 func (l *Lab) Handout() string {
-	if l == Raft {
+	switch l {
+	case Raft:
 		return raftHandout()
+	case Store:
+		return storeHandout("go")
 	}
 	var checks strings.Builder
 	for _, c := range l.Checks() {

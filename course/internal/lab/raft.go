@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
@@ -19,7 +20,8 @@ import (
 var Raft = &Lab{
 	Name: "raft", Topic: "all of Raft", Level: 5, Title: "A whole Raft, from the paper", Package: stage.ProtocolName,
 	Functions: []string{"Node.Start", "Node.Tick", "Node.Receive", "Node.Campaign", "Node.View", "Node.Propose", "Node.Synced", "Node.Snapshot", "Node.Read"},
-	Stages:    stageNames(),
+	Stages:    stageNames(stageChecks()),
+	imports:   []string{interfacePackage}, link: raftLink, unlinked: noProtocol,
 }
 
 const interfacePackage = "sim/consensus"
@@ -71,10 +73,10 @@ func addStageScenarios(files map[string][]byte) {
 	}
 }
 
-// raftLinkFile adds the student's package to the runner.
+// linkFile adds the student's package to the runner.
 const (
-	raftLinkFile = "course/internal/runner/link_of_lab.go"
-	raftLink     = `package main
+	linkFile = "course/internal/runner/link_of_lab.go"
+	raftLink = `package main
 
 import (
 	"` + checkout.ModulePath + `/course/internal/lab/stage"
@@ -87,13 +89,13 @@ func init() { protocols.Link(stage.ProtocolName, stage.Graded(myraft.Protocol)) 
 	noProtocol = `package myraft has no variable Protocol of type consensus.Protocol; declare the variable as "holdfast lab start" does`
 )
 
-// raftFiles returns the Go files of the student's package, without tests and the files that the go command ignores.
-func (w *Workspace) raftFiles() (map[string][]byte, error) {
+// packageFiles returns the Go files of the student's package, without tests and the files that the go command ignores.
+func (w *Workspace) packageFiles() (map[string][]byte, error) {
 	entries, err := os.ReadDir(filepath.Join(w.Dir, w.Lab.Package))
 	if err != nil {
 		return nil, err
 	}
-	files := map[string][]byte{raftLinkFile: []byte(raftLink)}
+	files := map[string][]byte{linkFile: []byte(w.Lab.link)}
 	for _, e := range entries {
 		name := w.Lab.Package + "/" + e.Name()
 		if e.IsDir() || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || strings.ContainsAny(e.Name()[:1], "._") {
@@ -109,7 +111,7 @@ func (w *Workspace) raftFiles() (map[string][]byte, error) {
 	return files, nil
 }
 
-// checkHeader refuses foreign imports, because the embedded sources include two implementations of Raft.
+// checkHeader refuses foreign imports, because the embedded sources include two implementations of Raft, and a WAL.
 func (w *Workspace) checkHeader(name string, code []byte) error {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, filepath.Join(w.Dir, name), code, parser.ImportsOnly)
@@ -122,8 +124,8 @@ func (w *Workspace) checkHeader(name string, code []byte) error {
 	for _, i := range file.Imports {
 		imported := importPath(i)
 		first, _, _ := strings.Cut(imported, "/")
-		if (strings.Contains(first, ".") || first == "raftlab") && imported != checkout.ModulePath+"/"+interfacePackage {
-			return &CompileError{fmt.Sprintf("%s: the lab doesn't allow the import %q; use only the standard library and package consensus", positions.Position(i.Pos()), imported)}
+		if (strings.Contains(first, ".") || first == "raftlab") && !slices.Contains(w.Lab.imports, strings.TrimPrefix(imported, checkout.ModulePath+"/")) {
+			return &CompileError{fmt.Sprintf("%s: the lab doesn't allow the import %q; use only the standard library and %s", positions.Position(i.Pos()), imported, strings.Join(w.Lab.imports, " and "))}
 		}
 	}
 	return nil

@@ -103,7 +103,7 @@ func raftSolutions(t *testing.T) map[string]string {
 
 // buildRaftSolutions links all solutions into one runner, in which variantVariable selects the solution.
 func buildRaftSolutions(t *testing.T, solutions map[string]string) rebuild.Runner {
-	changed := map[string][]byte{raftLinkFile: []byte(raftLink)}
+	changed := map[string][]byte{linkFile: []byte(raftLink)}
 	var imports, rows strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(solutions)) {
 		dir := regexp.MustCompile(`\W+`).ReplaceAllString(name, "_")

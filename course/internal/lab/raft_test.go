@@ -55,8 +55,8 @@ func TestRaftFiles(t *testing.T) {
 	}
 	log := filepath.Join(w.Dir, "myraft", "log.go")
 	write(t, log, []byte("package myraft\nimport \"math/rand/v2\""))
-	files, err := w.raftFiles()
-	if names := slices.Sorted(maps.Keys(files)); err != nil || !slices.Equal(names, []string{raftLinkFile, Raft.File(), "myraft/log.go"}) {
+	files, err := w.packageFiles()
+	if names := slices.Sorted(maps.Keys(files)); err != nil || !slices.Equal(names, []string{linkFile, Raft.File(), "myraft/log.go"}) {
 		t.Errorf("got %q, %v", names, err)
 	}
 	for code, want := range map[string]string{
@@ -67,7 +67,7 @@ func TestRaftFiles(t *testing.T) {
 		"":             ":1:1: expected 'package'",
 	} {
 		write(t, log, []byte(code))
-		if _, err := w.raftFiles(); !errors.As(err, new(*CompileError)) || !strings.Contains(err.Error(), log+want) {
+		if _, err := w.packageFiles(); !errors.As(err, new(*CompileError)) || !strings.Contains(err.Error(), log+want) {
 			t.Errorf("%q: got %v, want %q", code, err, want)
 		}
 	}

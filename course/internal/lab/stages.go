@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/laboratory/suspect"
 )
 
-func stageNames() (names []string) {
-	for _, s := range stage.Stages {
-		names = append(names, s.Name)
+func stageNames(checks []Check) (names []string) {
+	for _, c := range checks {
+		names = append(names, c.Stage)
 	}
-	return names
+	return slices.Compact(names)
 }
 
 func stageChecks() (list []Check) {
@@ -65,18 +65,19 @@ type StageScore struct {
 	Total int `json:"total"`
 }
 
-func (r *Report) scoreStages() {
-	for _, s := range stage.Stages {
-		score, implemented := StageScore{Name: s.Name, MaxScore: FullMarks / len(stage.Stages), Total: len(s.Checks)}, false
+func (r *Report) scoreStages(l *Lab) {
+	for _, name := range l.Stages {
+		checks := inStage(name, l.Checks())
+		score, implemented := StageScore{Name: name, MaxScore: FullMarks / len(l.Stages), Total: len(checks)}, false
 		for _, result := range r.Checks {
-			if result.Stage != s.Name || result.Verdict == Skipped {
+			if result.Stage != name || result.Verdict == Skipped {
 				continue
 			}
 			score.Run++
 			score.Unsafe = score.Unsafe || result.Verdict == Unsafe
 			if result.Verdict == Passed {
 				score.Passed++
-				implemented = implemented || result.Name == s.Checks[0].Name
+				implemented = implemented || result.Name == checks[0].Name
 			}
 		}
 		if implemented && !score.Unsafe {
@@ -90,7 +91,7 @@ func (r *Report) scoreStages() {
 // StageFailure returns the failure that the student should fix first, or nil: the shortest run of the first stage that
 // has failures, and an unsafe run if that stage has any.
 func (r *Report) StageFailure() (first *Result) {
-	rank := func(c *Result) int { return slices.Index([]bool{c.Verdict == Unsafe, c.Scenario != "", true}, true) }
+	rank := func(c *Result) int { return slices.Index([]bool{c.Verdict == Unsafe, c.canShow(), true}, true) }
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		if c.Verdict == Passed || c.Verdict == Skipped {
@@ -118,7 +119,7 @@ func (b *Build) runStages(ctx context.Context, checks []Check, done func(Result)
 		if err != nil {
 			return nil, err
 		}
-		if first[0].Verdict != Passed && own[0].Name == inStage(name, stageChecks())[0].Name {
+		if first[0].Verdict != Passed && own[0].Name == inStage(name, b.Lab.Checks())[0].Name {
 			for _, c := range own[1:] {
 				record(Result{Name: c.Name, Stage: name, Verdict: Skipped, Reason: "the stage's first check failed"})
 			}

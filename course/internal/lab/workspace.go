@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"go/parser"
@@ -25,7 +26,7 @@ type Workspace struct {
 	Dir string
 	// Seed selects the set of seeds for the checks of stages.
 	Seed uint32
-	// External is set if the solution of the lab "raft" is a program in another language than Go.
+	// External is set if the solution of a lab with stages is a program in another language than Go.
 	External bool
 	// MemoryMiB is the memory of all concurrent checks together; 0 means MemoryMiBDefault.
 	MemoryMiB int
@@ -77,8 +78,12 @@ func create(name string, text []byte) error {
 }
 
 func (l *Lab) workspaceFiles(sources fs.FS) (map[string][]byte, error) {
-	if l == Raft {
+	switch l {
+	case Raft:
 		return raftWorkspace(sources)
+	case Store:
+		files, _, err := storeWorkspace(sources, "go")
+		return files, err
 	}
 	s, err := l.strip(sources)
 	if err != nil {
@@ -141,13 +146,22 @@ func Open(dir string) (*Workspace, error) {
 	}
 	switch {
 	case len(found) == 0 && external.IsProgram(dir):
-		return &Workspace{Lab: Raft, Dir: dir, External: true}, nil
+		return openProgram(dir)
 	case len(found) == 0:
 		return nil, notWorkspace(dir)
 	case len(found) == 1:
 		return &Workspace{Lab: found[0], Dir: dir}, nil
 	}
 	return nil, fmt.Errorf("%s has the files of several labs (%s, %s); keep each lab in its own directory", dir, found[0].File(), found[1].File())
+}
+
+func openProgram(dir string) (*Workspace, error) {
+	name := cmp.Or(external.LabOf(dir), Raft.Name)
+	l, err := Find(name)
+	if err != nil || l.Stages == nil {
+		return nil, fmt.Errorf(`%s: "lab" is %.40q; use "raft" or "store"`, filepath.Join(dir, external.ManifestFile), name)
+	}
+	return &Workspace{Lab: l, Dir: dir, External: true}, nil
 }
 
 // notWorkspace explains why Open found no lab. A student may name the lab's file, or its package's directory.

@@ -1,6 +1,6 @@
 // Command runner performs one job of a rebuild.Runner. It links the simulator without the server, which keeps builds fast.
 //
-//	runner judge|film|shrink|stage RESULT-FILE < request.json
+//	runner judge|film|shrink|stage|store RESULT-FILE < request.json
 package main
 
 import (
@@ -11,17 +11,22 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/course/engine"
 	"github.com/holdfast-db/holdfast/course/internal/explore"
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
+	"github.com/holdfast-db/holdfast/course/internal/lab/store"
 	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
 	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/sim"
 )
 
+// openStore is set by a file that the build of the lab "store" adds.
+var openStore engine.Open
+
 func main() {
 	if len(os.Args) != 3 {
-		log.Fatal("usage: runner judge|film|shrink|stage RESULT-FILE")
+		log.Fatal("usage: runner judge|film|shrink|stage|store RESULT-FILE")
 	}
 	debug.SetGCPercent(400) // a run allocates much and keeps little
 	value, err := perform(os.Args[1], json.NewDecoder(os.Stdin))
@@ -48,6 +53,13 @@ func perform(job string, input *json.Decoder) (any, error) {
 	}
 	if job == "stage" {
 		return performStage(input)
+	}
+	if job == "store" {
+		var request store.Job
+		if err := input.Decode(&request); err != nil {
+			return nil, err
+		}
+		return request.Perform(openStore)
 	}
 	var run rebuild.Run
 	if err := input.Decode(&run); err != nil {

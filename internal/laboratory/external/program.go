@@ -8,6 +8,7 @@
 //	node.go      the calls of a consensus.Node as lines
 //	features.go  the optional methods of that Node
 //	reply.go     the parser of replies
+//	dialog.go    the use of a process for other calls, in the lab "store"
 package external
 
 import (
@@ -36,6 +37,7 @@ const ManifestFile = "protocol.json"
 type manifest struct {
 	Build []string `json:"build"`
 	Run   []string `json:"run"`
+	Lab   string   `json:"lab"`
 }
 
 // IsProgram reports whether a directory has a manifest.

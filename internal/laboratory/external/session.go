@@ -99,9 +99,9 @@ func (s *session) exchange(parse func(line []byte) error) (stderr string) {
 
 // describe returns the fault for an error of the current call.
 func (s *session) describe(err error, line []byte, stderr string) *remote.Fault {
-	call := `the call "hello"`
-	if s.call != "" {
-		call = fmt.Sprintf("the call %q of member %d", s.call, s.member)
+	call := fmt.Sprintf("the call %q", cmp.Or(s.call, "hello"))
+	if s.member != 0 {
+		call += fmt.Sprintf(" of member %d", s.member)
 	}
 	f := &remote.Fault{Check: remote.CheckOutput}
 	switch {

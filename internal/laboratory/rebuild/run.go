@@ -81,6 +81,11 @@ func (r Runner) Stage(ctx context.Context, job, outcome any) (output string, err
 	return r.call(ctx, "stage", judgeCPU, job, outcome)
 }
 
+// Store is Stage for a store.Job.
+func (r Runner) Store(ctx context.Context, job, outcome any) (output string, err error) {
+	return r.call(ctx, "store", judgeCPU, job, outcome)
+}
+
 // Shrink returns a scenario with the faults that a failing seed needs.
 func (r Runner) Shrink(ctx context.Context, run Run) (scenario string, err error) {
 	_, err = r.call(ctx, "shrink", shrinkCPU, run, &scenario)

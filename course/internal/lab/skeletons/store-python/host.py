@@ -1,0 +1,168 @@
+"""Connects your Store to the grader, as SPECIFICATION.md describes. You need not change this file."""
+
+from __future__ import annotations
+
+import binascii
+import errno
+import json
+import sys
+import traceback
+from typing import Any, Callable
+
+
+class StoreError(Exception):
+    """The engine refuses a call, for example because a file is damaged. An OSError counts as the same."""
+
+
+class Compacted(StoreError):
+    """A revision is below that of a compaction."""
+
+
+class Future(StoreError):
+    """A revision is above the store's revision."""
+
+
+class Disk:
+    """A directory tree whose root is ".". A failed operation of a Disk or a File raises OSError."""
+
+    def create(self, name: str) -> File:
+        """Creates and opens an empty file, or raises FileExistsError."""
+        return File(_operate("create", name=name)["file"])
+
+    def open(self, name: str) -> File:
+        """Opens a file for reading and writing, or raises FileNotFoundError."""
+        return File(_operate("open", name=name)["file"])
+
+    def list(self, directory: str = ".") -> list[str]:
+        """Returns the sorted names in a directory."""
+        return _operate("list", name=directory)["names"]
+
+    def rename(self, old: str, new: str) -> None:
+        """Renames a file, and atomically replaces any file with the new name. Open files stay usable."""
+        _operate("rename", name=old, to=new)
+
+    def remove(self, name: str) -> None:
+        """Removes a file, or raises FileNotFoundError."""
+        _operate("remove", name=name)
+
+    def mkdir(self, directory: str) -> None:
+        """Durably creates a directory and its parents, unless they exist."""
+        _operate("mkdir", name=directory)
+
+    def sync_dir(self, directory: str = ".") -> None:
+        """Makes the names in a directory durable."""
+        _operate("sync_dir", name=directory)
+
+
+class File:
+    """An open file. A with statement closes the file; garbage collection does not."""
+
+    def __init__(self, number: int) -> None:
+        self._number = number
+
+    def read(self, offset: int, size: int) -> bytes:
+        """Returns size bytes, or fewer at the end of the file."""
+        return _bytes(_operate("read", file=self._number, offset=offset, size=size)["data"])
+
+    def write(self, offset: int, data: bytes) -> None:
+        """Writes to the page cache. A gap after the end of the file is filled with zeros."""
+        for start in range(0, len(data), _WRITE_MAX):
+            _operate("write", file=self._number, offset=offset + start, data=_text(data[start : start + _WRITE_MAX]))
+
+    def size(self) -> int:
+        """Returns the size in bytes."""
+        return _operate("size", file=self._number)["size"]
+
+    def truncate(self, size: int) -> None:
+        """Sets the size."""
+        _operate("truncate", file=self._number, size=size)
+
+    def allocate(self, size: int) -> None:
+        """Extends a shorter file with zeros."""
+        _operate("allocate", file=self._number, size=size)
+
+    def sync(self) -> None:
+        """Makes the content and the size durable, but not the name."""
+        _operate("sync", file=self._number)
+
+    def close(self) -> None:
+        """Closes the file without a sync."""
+        _operate("close", file=self._number)
+
+    def __enter__(self) -> File:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+_WRITE_MAX = 8 << 20  # keeps a line below the grader's limit
+_replies, sys.stdout = sys.stdout.buffer, sys.stderr  # the grader shows the last printed lines of a failure
+_encode = json.JSONEncoder(separators=(",", ":")).encode
+_bytes = binascii.a2b_base64
+_seq = 0
+
+
+def _text(data: bytes) -> str:
+    return binascii.b2a_base64(data, newline=False).decode()
+
+
+def _receive() -> dict[str, Any]:
+    global _seq
+    request = json.loads(sys.stdin.buffer.readline().decode() or sys.exit())
+    _seq = request["seq"]
+    return request
+
+
+def _send(fields: dict[str, Any]) -> None:
+    _replies.write(_encode({"seq": _seq, **fields}).encode() + b"\n")
+    _replies.flush()
+
+
+def _operate(operation: str, **fields: Any) -> dict[str, Any]:
+    _send({"disk": operation, **fields})
+    result = _receive()
+    if "error" in result:
+        raise OSError(getattr(errno, result["error"]), result["message"])
+    return result
+
+
+def _refusal(error: Exception) -> dict[str, Any]:
+    if isinstance(error, (Compacted, Future)):
+        return {"error": "compacted" if isinstance(error, Compacted) else "future"}
+    return {"error": f"{type(error).__name__}: {error}"}
+
+
+def _get(store: Any, key: bytes, revision: int) -> dict[str, Any]:
+    try:
+        value = store.get_at(key, revision) if revision else store.get(key)
+    except (StoreError, OSError) as error:
+        return _refusal(error)
+    return {} if value is None else {"value": _text(value)}
+
+
+def serve(store_class: Callable[[Disk, int], Any]) -> None:
+    """Replies to the grader's calls until stdin ends."""
+    store: Any = None
+    while True:
+        request = _receive()
+        call = request["call"]
+        reply: dict[str, Any] = {}
+        try:
+            if call == "hello":
+                reply = {"name": "my-store"}
+            elif call == "open":
+                store = store_class(Disk(), request["random"])
+            elif call == "commit":
+                store.commit([[(_bytes(k), None if v is None else _bytes(v)) for k, v in w] for w in request["writes"]])
+            elif call == "compact":
+                store.compact(request["revision"])
+            elif call == "revision":
+                reply = {"revision": store.revision()}
+            else:
+                reply = {"results": [_get(store, _bytes(key), revision) for key, revision in request["reads"]]}
+        except (StoreError, OSError) as error:
+            reply = _refusal(error)
+        except Exception as error:
+            reply = {"crash": f"{type(error).__name__}: {error}\n" + "".join(traceback.format_tb(error.__traceback__)[1:][-6:])}
+        _send(reply)

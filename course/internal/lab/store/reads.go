@@ -1,0 +1,200 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-db/holdfast/course/engine"
+)
+
+// read is a call of GetAt, or of Get if revision is 0.
+type read struct {
+	key      string
+	revision uint64
+}
+
+func (r read) String() string {
+	if r.revision == 0 {
+		return fmt.Sprintf("Get(%s)", quoted(r.key))
+	}
+	return fmt.Sprintf("GetAt(%s, %d)", quoted(r.key), r.revision)
+}
+
+type answer struct {
+	value []byte
+	found bool
+	err   error
+}
+
+const absentKey = "never written"
+
+// allKeys returns the keys of all writes so far, including the writes that a crash has undone.
+func (w *world) allKeys() []string { return keysOf(w.past, -1) }
+
+// recentKeys is a part of allKeys whose cost doesn't grow with the history.
+func (w *world) recentKeys() []string { return keysOf(w.past, 10) }
+
+func keysOf(p *past, steps int) (keys []string) {
+	seen := map[string]bool{}
+	for ; p != nil && steps != 0; p, steps = p.earlier, steps-1 {
+		for _, write := range p.writes {
+			for _, c := range write {
+				if !seen[c.key] {
+					keys, seen[c.key] = append(keys, c.key), true
+				}
+			}
+		}
+	}
+	return append(keys, absentKey)
+}
+
+// observe reads the revision, the keys and a number of earlier versions, and requires one possible state to explain all
+// answers. It returns the size of the random values among the keys' current values.
+func (w *world) observe(keys []string, versions int) (noise int64) {
+	revision, err := w.engine.Revision()
+	if !w.succeeded("Revision", err) {
+		return 0
+	}
+	if w.past.kind == restart || revision != w.current.revision {
+		w.record(&event{row: RowResult, text: fmt.Sprintf("the store shows revision %d", revision)})
+	}
+	states := w.statesAt(revision)
+	var reads []read
+	for _, key := range keys {
+		reads = append(reads, read{key: key})
+	}
+	if w.history {
+		reads = append(reads, w.pastReads(states, keys, versions)...)
+	}
+	answers := w.ask(reads)
+	var mismatch *failure
+	states = slices.DeleteFunc(states, func(s *state) bool {
+		var size int64
+		for i, v := range s.lookUp(reads) {
+			if f := w.judge(s, reads[i], v, answers[i]); f != nil {
+				mismatch = f
+				return true
+			}
+			if v.noise && i < len(keys) && answers[i].err == nil {
+				size += int64(len(v.value))
+			}
+		}
+		noise = size
+		return false
+	})
+	if len(states) == 0 {
+		panic(mismatch)
+	}
+	w.show(states)
+	for i, a := range answers {
+		if errors.Is(a.err, engine.ErrCompacted) && reads[i].revision < revision {
+			w.compacted = max(w.compacted, reads[i].revision+1)
+		}
+	}
+	return noise
+}
+
+// statesAt returns the possible states with the revision that the engine shows, of which there must be at least one.
+func (w *world) statesAt(revision uint64) []*state {
+	states := slices.DeleteFunc(slices.Clone(w.possible), func(s *state) bool { return s.revision != revision })
+	switch {
+	case len(states) > 0:
+		return states
+	case revision < w.current.revision:
+		lost := w.current.at(revision + 1)
+		panic(&failure{verdict: unsafe, rule: ruleDurable, lost: lost, reason: fmt.Sprintf(
+			"write %d (%v) is lost: the store had acknowledged or shown revision %d, and now has revision %d", lost.revision, lost.write, w.current.revision, revision)})
+	case w.past.earlier == nil:
+		panic(&failure{verdict: unsafe, rule: ruleOutside, reason: fmt.Sprintf("the store has revision %d on an empty disk; start at 0, and %s", revision, keepOnDisk)})
+	}
+	panic(&failure{verdict: unsafe, rule: rulePhantom, reason: fmt.Sprintf(
+		"the store has revision %d, but its writes end at revision %d: it has counted a write twice, or applied a discarded or invalid record", revision, w.possible[len(w.possible)-1].revision)})
+}
+
+// pastReads returns reads on both sides of n changes, of the compaction and of the current revision.
+func (w *world) pastReads(states []*state, keys []string, n int) (reads []read) {
+	var changes []read
+	for _, s := range states {
+		for ; s.revision > w.compacted && (n > 0 || len(states) > 1); s = s.parent {
+			for _, c := range s.write {
+				if changes = append(changes, read{c.key, s.revision}); len(states) > 1 && s.revision > w.previous.revision {
+					reads = append(reads, read{c.key, s.revision}) // the states may differ only here
+				}
+			}
+		}
+	}
+	for _, r := range sample(w.random, changes, n) {
+		reads = append(reads, r, read{r.key, r.revision - 1})
+	}
+	for _, key := range sample(w.random, keys, n) {
+		reads = append(reads, read{key, w.compactedMax})
+	}
+	now := states[0].revision
+	for _, revision := range []uint64{1, max(w.compacted, 1) - 1, w.compacted, max(w.compactedMax, 1) - 1, now, now + 1} {
+		reads = append(reads, read{pick(w.random, keys...), revision})
+	}
+	return reads
+}
+
+func (w *world) ask(reads []read) (answers []answer) {
+	if p, ok := w.engine.(*program); ok {
+		answers = p.getAll(reads)
+	}
+	for _, r := range reads[len(answers):] {
+		var a answer
+		if r.revision == 0 {
+			a.value, a.found, a.err = w.engine.Get(r.key)
+		} else {
+			a.value, a.found, a.err = w.engine.GetAt(r.key, r.revision)
+		}
+		a.value = bytes.Clone(a.value) // the engine may reuse a buffer
+		answers = append(answers, a)
+	}
+	for _, a := range answers {
+		w.work += itemWork + int64(len(a.value))
+	}
+	return answers
+}
+
+// judge returns nil if a store in state s, in which the read sees version v, may give the answer.
+func (w *world) judge(s *state, r read, v version, a answer) *failure {
+	compacted, future := errors.Is(a.err, engine.ErrCompacted), errors.Is(a.err, engine.ErrFuture)
+	var want string
+	var lost *state
+	switch {
+	case a.err != nil && !compacted && !future:
+		w.succeeded(r.String(), a.err)
+		return nil
+	case compacted && r.revision != 0 && r.revision < w.compactedMax, future && r.revision > s.revision:
+		return nil
+	case r.revision > s.revision:
+		want = "that revision is in the future"
+	case r.revision != 0 && r.revision < w.compacted:
+		want = fmt.Sprintf("the store has acknowledged or shown a compaction at revision %d", w.compacted)
+	case a.err == nil && a.found == v.found() && (!a.found || bytes.Equal(a.value, v.value)):
+		return nil
+	case v.of == nil:
+		want = "no write had set the key"
+	case v.deletes:
+		want, lost = fmt.Sprintf("write %d deleted the key", v.of.revision), v.of
+	default:
+		want, lost = fmt.Sprintf("write %d set a value of %s", v.of.revision, count(len(v.value), "byte")), v.of
+	}
+	return &failure{verdict: unsafe, rule: ruleRead, lost: lost, reason: fmt.Sprintf("at revision %d, %v returned %s, but %s", s.revision, r, a.describe(s, r.key), want)}
+}
+
+func (a answer) describe(s *state, key string) string {
+	if a.err != nil {
+		return fmt.Sprintf("the error %q", brief(a.err.Error()))
+	} else if !a.found {
+		return "no value"
+	}
+	for ; s != nil; s = s.parent {
+		if slices.ContainsFunc(s.write, func(c change) bool { return c.key == key && !c.deletes && bytes.Equal(c.value, a.value) }) {
+			return fmt.Sprintf("a value from write %d", s.revision)
+		}
+	}
+	return fmt.Sprintf("a value of %s that the key never had", count(len(a.value), "byte"))
+}

@@ -1,0 +1,155 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+)
+
+// This file has the checks whose scripts no workload describes.
+
+// sizes makes a record end at every position of a sector, and around the boundaries of common blocks and length fields.
+func sizes(c *checker) {
+	var keys, many write
+	for i, key := range oddKeys {
+		keys = append(keys, c.put(key, i))
+	}
+	for i := range itemsMax {
+		many = append(many, c.put(fmt.Sprint("k", i), i%7))
+	}
+	run := func(first write) {
+		c.newWorld().play(c.restart(kill), c.commit(first), c.restart(loseAll),
+			c.commit(write{c.put("b", len(first[0].value))}), c.commit(write{c.put("c", 3)}), c.restart(loseAll))
+	}
+	for _, w := range []write{keys, many, {c.put("a", valueBytesMax)}, {{key: "a", value: make([]byte, 3*blockBytes)}}} {
+		run(w)
+	}
+	var lengths []int
+	for _, span := range [][2]int{{0, SectorBytes}, {blockBytes - 100, blockBytes}, {16<<10 - 1, 16 << 10}, {32<<10 - 70, 32 << 10}, {64<<10 - 70, 64 << 10}} {
+		for n := span[0]; n <= span[1]+1; n++ {
+			lengths = append(lengths, n)
+		}
+	}
+	going := c.within(2 * checkWork)
+	for _, i := range c.dice.Perm(len(lengths)) {
+		if going() {
+			run(write{c.put("a", lengths[i])})
+		}
+	}
+}
+
+// nestedRecords tears writes whose values are records: of the same store, and of a store that has had more writes.
+func nestedRecords(c *checker) {
+	tiny := workload{commits: 3, keys: 3, size: 4, uniform: true}
+	other := c.newWorld()
+	other.play(c.restart(kill))
+	other.play(c.steps(tiny)...)
+	values := []change{{key: "own record", echo: true}}
+	for range 2 { // the revision of the torn write, and the next revision
+		other.play(c.anyCommit(tiny))
+		values = append(values, change{key: "foreign record", value: atEveryAlignment(other.lastRecord)})
+	}
+	for _, value := range values {
+		script := append(append([]step{c.restart(kill)}, c.steps(tiny)...), c.commit(write{value}), c.readAll(), c.restart(loseAll))
+		tears(c, script, workload{commits: 1, size: SectorBytes * SectorBytes}, checkWork/4)
+	}
+}
+
+// largeWrites needs few trials for each kind of tear, because each trial moves many bytes.
+func largeWrites(c *checker) {
+	for _, size := range []int{20_000, 70_000, 300_000} {
+		l := workload{commits: 2, keys: 2, size: size, uniform: true}
+		tears(c, c.script(l), l, int64(size)*200)
+	}
+	l := workload{commits: 4, keys: 3, size: 70_000}
+	crashes(c, c.script(l), l, checkWork/3)
+}
+
+// largeGroups exceeds common limits on the bytes of a batch, and 16 bits of changes.
+func largeGroups(c *checker) {
+	many := make([]write, 60)
+	for i := range len(many) * itemsMax {
+		many[i/itemsMax] = append(many[i/itemsMax], c.put(fmt.Sprint("k", i%itemsMax), 2))
+	}
+	for _, s := range []step{c.anyCommit(workload{keys: 100, size: 1 << 20, group: 5, uniform: true}), c.commit(many...)} {
+		c.newWorld().play(c.restart(kill), s, c.restart(loseAll))
+	}
+	for _, l := range []workload{{commits: 2, keys: 40, size: 8, group: itemsMax, uniform: true}, {commits: 3, keys: 9, size: 12_000, group: 12, uniform: true}} {
+		crashes(c, c.script(l), l, checkWork/3)
+	}
+}
+
+// damagedHeaders damages each byte at the edges of the files and of their last writes, before and after a checkpoint.
+func damagedHeaders(c *checker) {
+	w, small := c.newWorld(), workload{commits: 4, keys: 9, size: 12}
+	w.play(c.script(workload{})...)
+	for i := range 2 {
+		if i > 0 {
+			w.play(c.restart(kill))
+			c.untilCheckpoint(w, small)
+		}
+		w.play(c.steps(small)...)
+		harms, going := w.edgeHarms(c.dice), c.within(checkWork/2)
+		for c.points += len(harms); len(harms) > 0 && going(); harms = harms[1:] {
+			w.fork().play(step{kind: damage, seed: c.dice.Uint64(), harm: harms[0]}, c.restart(kill))
+			c.trials, c.pointsTried = c.trials+1, c.pointsTried+1
+		}
+	}
+}
+
+// deletedKeys fills a store, deletes most keys, and then passes many short-lived keys through the store.
+func deletedKeys(c *checker) {
+	w := c.newWorld()
+	w.play(c.restart(kill))
+	round := func(name string, keys, size int) {
+		var puts, deletions write
+		for i := range keys {
+			key := fmt.Sprintf("%x %s", noise(c.dice, 200), name)
+			if puts = append(puts, c.put(key, size)); i > 0 || size == 0 {
+				deletions = append(deletions, change{key: key, deletes: true})
+			}
+		}
+		w.play(c.commit(puts), c.commit(deletions), c.compact(0))
+	}
+	round("large", 100, 3000)
+	for i := range 300 {
+		if round(fmt.Sprint(i), 16, 0); i%100 == 99 {
+			w.play(c.restart(loseAll))
+		}
+	}
+}
+
+// idleRestarts restarts a store again and again, with few writes.
+func idleRestarts(c *checker) {
+	w := c.newWorld()
+	w.play(c.script(workload{commits: 5, keys: 5, size: 300, compactEvery: 1})...)
+	for i := range 400 {
+		if w.play(c.anyRestart()); i >= 200 {
+			w.play(c.commit(write{c.put("k", 3000)}), c.compact(0))
+		}
+	}
+}
+
+// largeStore takes checkpoints of many keys, and of the largest value.
+func largeStore(c *checker) {
+	w := c.newWorld()
+	w.play(c.restart(kill), c.commit(write{c.put("large", valueBytesMax)}))
+	for i := range 5 {
+		var many write
+		for k := range 1000 {
+			many = append(many, c.put(fmt.Sprint(strings.Repeat("k", i), k), k%50))
+		}
+		w.play(c.commit(many))
+	}
+	w.play(c.script(workload{commits: 24, keys: 2, size: 300 << 10, compactEvery: 2, restartEvery: 12, uniform: true})...)
+}
+
+// longHistory exceeds 16 bits of revisions, and 8 bits of versions of one key.
+func longHistory(c *checker) {
+	w := c.newWorld()
+	w.play(c.restart(kill), c.commit(write{c.put("first", 100)}))
+	for i := range 62 {
+		if w.play(c.anyCommit(workload{keys: 3, size: 3, group: itemsMax, uniform: true}), c.compact(1000)); i%30 == 1 {
+			w.play(c.restart(loseAll), c.readAll())
+		}
+	}
+}

@@ -1,0 +1,374 @@
+package store
+
+import (
+	"fmt"
+	"math/bits"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+)
+
+// Work is measured in bytes. The other weights approximate the costs of a program in Python.
+const (
+	operationWork = 4096
+	itemWork      = 512 // a change or a read
+	checkWork     = 160 << 20
+)
+
+// point is a moment of a script: before a disk operation, or after a step.
+type point struct {
+	step      int
+	operation int // within the step; 0 after the step
+	kind      disk.OpKind
+	// class is equal for points that probably are at the same place in the engine's code.
+	class  string
+	world  *world // nil before an operation that changes nothing
+	trials int
+}
+
+var numberInName = regexp.MustCompile(`[0-9a-f]*[0-9][0-9a-f]*`)
+
+func (c *checker) pattern(name string) string {
+	if c.patterns[name] == "" {
+		c.patterns[name] = numberInName.ReplaceAllString(name, "N")
+	}
+	return c.patterns[name]
+}
+
+// unsyncedKinds describes the unsynced changes without their numbers and sizes.
+func (w *world) unsyncedKinds() (kinds []string) {
+	for _, label := range w.mem.UnsyncedLabels() {
+		e := label.(*event)
+		kinds = append(kinds, e.Kind.String()+w.pattern(e.Name)+strconv.FormatBool(e.shortens || e.repeats))
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
+}
+
+// points performs a step and returns its points. Of a long series of similar operations, it returns a few.
+func (w *world) points(s step) (points []*point) {
+	var previous disk.OpKind
+	seen := map[string]uint{}
+	w.perform(s, func(op disk.Op) {
+		p := &point{operation: w.operations, kind: op.Kind, class: string([]byte{byte(s.kind), byte(previous), byte(op.Kind)}) + w.pattern(op.Name)}
+		previous = op.Kind
+		if seen[p.class]++; seen[p.class] > 16 && bits.OnesCount(seen[p.class]) > 1 {
+			return
+		}
+		if points = append(points, p); op.Kind.Changes() {
+			p.world, p.class = w.interrupted(), p.class+strings.Join(w.unsyncedKinds(), "")
+		}
+	})
+	return append(points, &point{class: fmt.Sprint("after", s.kind, len(seen)), world: w.fork()})
+}
+
+// survey plays a script, and returns its points.
+func (c *checker) survey(script []step) (all []*point) {
+	w, previous := c.newWorld(), ""
+	for i, s := range script {
+		points := w.points(s)
+		for _, p := range points {
+			p.step = i
+		}
+		// The first Commit after a restart or a checkpoint is a class of its own.
+		last := points[len(points)-1]
+		last.class, previous = last.class+previous, last.class
+		all = append(all, points...)
+	}
+	return all
+}
+
+// within returns a function that reports whether the check has neither failed nor done this much more work.
+func (c *checker) within(work int64) func() bool {
+	end := c.work + work
+	return func() bool { return c.failure == nil && c.work < end }
+}
+
+// try runs trials at the wanted points until it has done the work. The classes take turns, so that the few operations of a
+// checkpoint get as many trials as the many appends. The first round has a larger budget.
+func (c *checker) try(points []*point, work int64, wanted func(*point) bool, trial func(*point)) {
+	var classes [][]*point
+	index := map[string]int{}
+	for _, i := range c.dice.Perm(len(points)) {
+		if p := points[i]; wanted(p) {
+			if _, known := index[p.class]; !known || c.everyPoint {
+				index[p.class], classes = len(classes), append(classes, nil)
+			}
+			classes[index[p.class]] = append(classes[index[p.class]], p)
+			c.points++
+		}
+	}
+	going, firstRound := c.within(work), c.within(3*work)
+	for turn := 0; len(classes) > 0 && going() || turn < len(classes) && firstRound(); turn++ {
+		class := classes[turn%len(classes)]
+		p := class[turn/len(classes)%len(class)]
+		if trial(p); p.trials == 0 {
+			c.pointsTried++
+		}
+		p.trials++
+		c.trials++
+	}
+}
+
+// search examines one script. A trial may continue with more steps of the workload.
+type search func(c *checker, script []step, l workload, work int64)
+
+// each returns a check that divides its work among one script of each workload.
+func (s search) each(loads ...workload) func(*checker) {
+	return func(c *checker) {
+		for _, l := range loads {
+			s(c, c.script(l), l, checkWork/int64(len(loads)))
+		}
+	}
+}
+
+// crashes ends the process at the points of a script.
+func crashes(c *checker, script []step, l workload, work int64) {
+	// A power cut before a sync can have every outcome of a power cut since the previous sync.
+	wanted := func(p *point) bool {
+		return p.world != nil && (c.everyPoint || p.operation == 0 || p.kind == disk.OpSync || p.kind == disk.OpSyncDir || changesName(p))
+	}
+	c.try(c.survey(script), work, wanted, func(p *point) {
+		c.aftermath(p.world.fork(), c.anyCut(p.world), l)
+		if len(p.world.mem.UnsyncedLabels()) > 0 {
+			c.trials += 2
+			c.aftermath(p.world.fork(), kill, l)
+			c.aftermath(p.world.fork(), c.anyCut(p.world), l)
+		}
+	})
+}
+
+// tears goes through allTears at each class of the syncs in the last commits of a script.
+func tears(c *checker, script []step, l workload, work int64) {
+	list, turns := allTears(), map[string]int{}
+	wanted := func(p *point) bool {
+		return p.kind == disk.OpSync && script[p.step].kind == commit && p.step >= len(script)-l.commits-2
+	}
+	c.try(c.survey(script), work, wanted, func(p *point) {
+		w, cut := p.world.fork(), c.restart(tearOne)
+		if cut.tear = list[turns[p.class]%len(list)]; cut.tear != nil && cut.tear.flaw == 0 {
+			cut.ending = cutShort
+		}
+		turns[p.class]++
+		if w.play(cut); l.size < blockBytes || c.oneIn(4) {
+			w.play(c.lookalike(w), c.restart(loseAll))
+		}
+	})
+}
+
+// anyCut returns a power cut that suits the unsynced changes.
+func (c *checker) anyCut(w *world) ending {
+	choices, labels := []ending{loseAll, arbitrary}, w.mem.UnsyncedLabels()
+	if slices.ContainsFunc(labels, func(e any) bool { return e.(*event).Kind == disk.OpWrite }) {
+		choices = append(choices, tearOne, tearOne, tearOne, cutShort, cutShort, loseData)
+	}
+	if len(labels) > 1 {
+		choices = append(choices, loseOne, loseOne, loseOne, keepOne, keepOne)
+	}
+	return pick(c.dice, choices...)
+}
+
+func discards(op disk.Op) bool {
+	return op.Kind == disk.OpRemove || op.Kind == disk.OpRename || op.Kind == disk.OpTruncate
+}
+
+func changesName(p *point) bool {
+	return p.kind == disk.OpCreate || p.kind == disk.OpRename || p.kind == disk.OpRemove
+}
+
+// interrupt performs a step, and returns the world at one of the step's points.
+func (c *checker) interrupt(w *world, s step) *world { return c.anyWorld(w.points(s)) }
+
+func (c *checker) anyWorld(points []*point) *world {
+	var worlds []*world
+	for _, p := range points {
+		if p.kind == disk.OpSync || p.kind == disk.OpSyncDir {
+			worlds = append(worlds, p.world, p.world, p.world)
+		} else if p.world != nil {
+			worlds = append(worlds, p.world)
+		}
+	}
+	return pick(c.dice, worlds...)
+}
+
+// aftermath restarts a world, and goes on, because many mistakes of a recovery show only after more writes and crashes.
+// Chance alone would rarely hit a short window in those steps, so aftermath also cuts the power at each sync that finds an
+// unfamiliar combination of unsynced changes.
+func (c *checker) aftermath(w *world, how ending, l workload) {
+	next, visitsMax := c.restart(how), 4
+	for i := 0; i < 3 && (c.oneIn(6) || i == 0 && c.crashTwice); i++ {
+		w, next = c.interrupt(w, next), c.anyRestart()
+	}
+	if c.everyPoint {
+		visitsMax = 40
+	}
+	var windows []*world
+	watch := func(op disk.Op) {
+		if op.Kind != disk.OpSync && op.Kind != disk.OpSyncDir {
+			return
+		}
+		if kinds := w.unsyncedKinds(); len(kinds) > 1 {
+			key := fmt.Sprint(w.past.kind, kinds)
+			if c.visits[key]++; c.visits[key] <= visitsMax {
+				windows = append(windows, w.interrupted())
+			}
+		}
+	}
+	if w.perform(next, watch); l.compactEvery > 0 && c.oneIn(3) {
+		w.perform(c.compact(0), watch)
+	}
+	switch n := c.dice.IntN(12); {
+	case n < 4 && next.ending == kill: // the recovered state itself must be durable
+	case n%4 == 0:
+		w = c.interrupt(w, c.lookalike(w))
+	case n == 11 && l.compactEvery > 0:
+		c.untilCheckpoint(w, l)
+	default:
+		if w.perform(c.lookalike(w), watch); c.oneIn(4) {
+			w.play(c.lookalike(w))
+		}
+	}
+	w.play(c.restart(pick(c.dice, loseAll, c.anyCut(w))))
+	for _, window := range windows {
+		for _, how := range []ending{loseOne, keepOne, c.anyCut(window)} {
+			window.fork().play(c.restart(how))
+		}
+	}
+}
+
+// untilCheckpoint writes until the engine discards data, or should have. Most keys keep their values, unless all are
+// deleted first: the checkpoint is then smaller than any that a crash has left behind.
+func (c *checker) untilCheckpoint(w *world, l workload) {
+	if !w.damaged && c.oneIn(2) {
+		var deletions write
+		for _, key := range sample(c.dice, w.allKeys(), itemsMax) {
+			deletions = append(deletions, change{key: key, deletes: true})
+		}
+		w.play(c.commit(deletions), c.compact(0))
+	}
+	discarded := false
+	watch := func(op disk.Op) { discarded = discarded || discards(op) }
+	for i := 0; i < 24 && !discarded && w.engine != nil && (i == 0 || len(w.possible) == 1); i++ {
+		w.perform(c.commit(write{c.put("filler", max(l.size, 16<<10)), c.put("filler", 1)}), watch)
+		w.perform(c.compact(0), watch)
+	}
+	w.play(c.lookalike(w), c.readAll())
+}
+
+// diskErrors returns a search that makes operations of some kinds fail. The process continues after the error, so a trial
+// repeats the script from the start of that process.
+func diskErrors(kinds ...disk.OpKind) search {
+	return func(c *checker, script []step, l workload, work int64) {
+		points, before := c.survey(script), []*world{c.newWorld()}
+		for _, p := range points {
+			if p.operation == 0 {
+				before = append(before, p.world)
+			}
+		}
+		c.try(points, work, func(p *point) bool { return slices.Contains(kinds, p.kind) }, func(p *point) {
+			start := p.step
+			for script[start].kind != restart {
+				start--
+			}
+			w, failing := before[start].fork(), script[p.step]
+			failing.stopAt, failing.failAt, failing.lasting = 0, p.operation, c.oneIn(4)
+			if failing.kind != restart { // whose seed also decides the previous power cut
+				failing.seed = c.dice.Uint64()
+			}
+			w.play(script[start:p.step]...)
+			w.play(failing)
+			early := w.fork()
+			if failing.kind == compact && c.oneIn(2) {
+				w.play(c.compact(failing.back))
+			}
+			for range c.dice.IntN(3) {
+				w.play(pick(c.dice, c.lookalike(w), c.lookalike(w), c.lookalike(w), c.compact(0), c.readAll()))
+			}
+			if c.oneIn(8) {
+				c.untilCheckpoint(w, l)
+			}
+			early.play(c.restart(pick(c.dice, loseAll, c.anyCut(early))))
+			c.aftermath(w.fork(), pick(c.dice, loseAll, c.anyCut(w)), l)
+			c.aftermath(w.fork(), kill, l)
+		})
+	}
+}
+
+// damages returns a search that damages one sector between two calls, of a running or of a stopped process. No power cut
+// follows, because a torn write could be a second flaw.
+func damages(running bool) search {
+	return func(c *checker, script []step, l workload, work int64) {
+		c.try(c.survey(script), work*3/5, func(p *point) bool { return p.operation == 0 }, func(p *point) {
+			w := p.world.fork()
+			if running {
+				w.play(c.restart(kill))
+			}
+			if h := w.chooseHarm(c.dice); h != nil {
+				w.play(step{kind: damage, seed: c.dice.Uint64(), harm: h})
+			}
+			if !running {
+				if w.play(c.restart(kill)); !c.oneIn(3) {
+					return
+				}
+			} else if c.oneIn(2) {
+				w.play(c.readAll())
+			}
+			if running && c.oneIn(3) || c.oneIn(8) { // a checkpoint must not give damaged data a new checksum
+				c.untilCheckpoint(w, l)
+			}
+			w.play(c.lookalike(w), c.lookalike(w), c.restart(kill))
+		})
+	}
+}
+
+// lifetime plays a script on one disk. It interrupts many of the steps that change names, but never two in a row, so
+// that an engine can finish a checkpoint. A step in which a name gains a digit gets a kill at each of its points.
+func lifetime(c *checker, script []step, _ workload, work int64) {
+	w, spared, lengths := c.newWorld(), false, map[string]int{}
+	var rollovers []*point
+	for going := c.within(work); len(script) > 0 && going(); script = script[1:] {
+		points := w.points(script[0])
+		first := slices.IndexFunc(points, changesName)
+		if first < 0 {
+			continue
+		}
+		grown := false
+		for _, f := range w.files() {
+			known := lengths[c.pattern(f.name)]
+			grown, lengths[c.pattern(f.name)] = grown || known > 0 && len(f.name) > known, max(known, len(f.name))
+		}
+		if grown {
+			rollovers = append(rollovers, points...)
+		}
+		if spared = !spared || c.oneIn(4); !spared {
+			w = c.anyWorld(points[first+1:]).fork()
+			w.play(c.restart(pick(c.dice, kill, keepAll, c.anyCut(w))))
+		}
+	}
+	w.play(c.restart(loseAll))
+	going := c.within(work / 4)
+	for _, p := range rollovers {
+		if w = p.world; w != nil && going() {
+			w.play(c.restart(kill))
+			w.play(c.lookalike(w), c.restart(loseAll))
+		}
+	}
+}
+
+// plain plays a script once. It then restarts the store from the moments right after some checkpoints, when no later
+// record can make up for an omission.
+func plain(c *checker, script []step, _ workload, _ int64) {
+	w, moments := c.newWorld(), map[stepKind][]*world{}
+	for _, s := range script {
+		discarded := false
+		if w.perform(s, func(op disk.Op) { discarded = discarded || discards(op) }); discarded && len(moments[s.kind]) < 10 {
+			moments[s.kind] = append(moments[s.kind], w.fork())
+		}
+	}
+	for _, w := range slices.Concat(moments[commit], moments[compact]) {
+		w.play(c.restart(loseAll), c.readAll(), c.lookalike(w), c.restart(loseAll))
+	}
+}
