@@ -94,3 +94,13 @@ func TestMemoryOfProgram(t *testing.T) {
 		t.Errorf("got %+v, want the limit on memory", r)
 	}
 }
+
+func TestTraceOfStuckRun(t *testing.T) {
+	startPython(t, `min(self.next_index[follower], m["retry"]))`, `max(2, m["retry"])) if m["retry"] > 1 else None`)
+	const trace = "lab trace my-raft first-conflict"
+	labProgram.Expect(t, trace+" --calls my-raft/raft.py", cli.ExitUsage, "has no earlier calls")
+	labProgram.Expect(t, trace+" --calls calls.jsonl", cli.ExitNo, "lines repeat earlier lines", "n1 is stuck", "times to n3: rejected {retry:1 term:3}", "n3 ends with ")
+	if text, err := os.ReadFile("calls.jsonl"); len(text) == 0 || !callsStart.Match(text) {
+		t.Errorf("the calls begin with %.100q (%v)", text, err)
+	}
+}

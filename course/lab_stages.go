@@ -38,7 +38,7 @@ func (g labGrade) stageSummary() string {
 	if f := g.StageFailure(); f != nil {
 		describeStageFailure(&text, f)
 		trace := f.Trace
-		if len(f.Steps) == 0 {
+		if len(f.Steps) == 0 || f.Invariant == harness.CheckScenario || f.Verdict == sim.Stuck.String() {
 			writeIndented(&text, "\nThe shortest scenario found:\n", withoutHarms(f.Scenario))
 		} else {
 			trace = trace[max(0, len(trace)-traceAfterSteps):]
@@ -186,8 +186,14 @@ func explainStageFailure(a *explore.Answer) {
 }
 
 const labTraceHelp = `Print one run of your code in the lab "raft": its scenario, and then every message, write,
-request, fault and line from Host.Logf. The run is the check's shortest failure, or else its
-first run. CHECK may also be a scenario file. The exit code is 1 if the run fails.
+request, fault, change of a node's variables and line from Host.Logf. The run is the check's
+shortest failure, or else its first run. CHECK may also be a scenario file. The exit code is 1
+if the run fails.
+
+--calls saves the calls of that run, so that a debugger can repeat them without the simulator.
+The trace then shows the number of each call. For Go, the file is a test: name it
+DIR/myraft/replay_test.go, and debug TestReplay. For another language, the file has the
+program's input lines: pass it on stdin, or to a skeleton with --replay FILE [--break CALL].
 
 In the lab "store", print the calls and disk operations of the check's shortest failure, and
 the last 200 lines that your code printed.`
@@ -195,6 +201,8 @@ the last 200 lines that your code printed.`
 func newLabTrace(sources *rebuild.Tree) *cobra.Command {
 	c := &cobra.Command{Use: "trace DIR CHECK", Short: `Print every event of one check of the lab "raft" or "store"`, Long: labTraceHelp, Args: cli.ExactArgs(2)}
 	var seed uint32
+	var debugging traceFlags
+	debugging.addFlags(c.Flags())
 	addLabSeed(c, &seed)
 	printer := addLabOutput(c)
 	c.RunE = cli.Run(func(c *cobra.Command, args []string) error {
@@ -209,12 +217,15 @@ func newLabTrace(sources *rebuild.Tree) *cobra.Command {
 		if w.Lab.Stages == nil {
 			return cli.ExitWith(cli.ExitUsage, fmt.Errorf(`lab %s has no traces; use "holdfast lab explore"`, w.Lab.Name))
 		}
-		return traceLab(c, p, sources, w, check)
+		return traceLab(c, p, sources, w, check, debugging)
 	})
 	return c
 }
 
-func traceLab(c *cobra.Command, p *cli.Printer, sources *rebuild.Tree, w *lab.Workspace, check lab.Check) error {
+func traceLab(c *cobra.Command, p *cli.Printer, sources *rebuild.Tree, w *lab.Workspace, check lab.Check, f traceFlags) error {
+	if err := f.validate(w); err != nil {
+		return cli.ExitWith(cli.ExitUsage, err)
+	}
 	ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
 	defer cancel()
 	b, err := buildLab(ctx, c.ErrOrStderr(), sources, w)
@@ -225,13 +236,17 @@ func traceLab(c *cobra.Command, p *cli.Printer, sources *rebuild.Tree, w *lab.Wo
 	if w.Lab == lab.Store {
 		return traceStore(ctx, p, b, check)
 	}
+	b.KeepCalls = f.calls != ""
 	r, err := replayLab(ctx, b, check)
+	if err == nil {
+		err = f.saveCalls(c.ErrOrStderr(), r)
+	}
 	if err != nil {
 		return err
 	}
 	var text strings.Builder
 	writeIndented(&text, "The scenario:\n", withoutHarms(r.Scenario))
-	writeIndented(&text, "\nThe trace:\n", strings.Join(r.Trace, "\n"))
+	writeIndented(&text, "\nThe trace:\n", strings.Join(f.lines(r), "\n"))
 	if r.Verdict == lab.Passed {
 		return p.Print(r, "%s\n%s passed\n", &text, check.Name)
 	}

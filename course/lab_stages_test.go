@@ -56,6 +56,7 @@ func TestRaftLabErrors(t *testing.T) {
 		"grade short --stage election":           "has no stages",
 		"grade short --seed 4":                   "has fixed seeds",
 		"trace short failover":                   "has no traces",
+		"trace whole figure-8 --calls calls.go":  "replay_test.go",
 		"trace whole figure8":                    "figure-8",
 		"trace whole bad.txt":                    "line 1",
 		"trace whole bad.txt --seed 2":           "doesn't apply to a file",

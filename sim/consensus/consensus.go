@@ -97,7 +97,7 @@ type Host interface {
 	Logf(format string, args ...any)
 }
 
-// Config holds a member's settings. They are the same at every start.
+// Config holds a member's settings. They are the same at every start, but can differ between members.
 type Config struct {
 	// ID is this member. Members lists all members in ascending order, including this member.
 	ID      ID
@@ -118,7 +118,7 @@ type Config struct {
 type Snapshotter interface {
 	// Snapshot provides the state after the command at index, which is the member's last applied index. The member
 	// may discard its log up to index. It then passes the state to [Host.Restore] after a restart, and sends the
-	// state to members that need the discarded commands.
+	// state to members that need the discarded commands. The states of two members at one index can have different bytes.
 	Snapshot(index uint64, state []byte)
 }
 

@@ -101,7 +101,7 @@ func (j *Job) Play() (*Answer, error) {
 const hangAfter = 3 * time.Second
 
 func (j *Job) protocolOptions(p consensus.Protocol) (harness.Options, error) {
-	o := harness.Options{Seed: j.Seed, Set: j.Setup.Set, Do: j.Do, Film: true, FilmFrom: j.From, HangAfter: hangAfter}
+	o := harness.Options{Seed: j.Seed, Set: j.Setup.Set, Do: j.Do, Film: true, Variables: true, FilmFrom: j.From, HangAfter: hangAfter}
 	if _, ok := p.New().(remote.Node); ok {
 		o.HangAfter = 0 // no runner limits a program in another language
 	}

@@ -31,6 +31,8 @@ type Build struct {
 	cause string
 	// memory is locked for reading by a check with a share of the memory, and for writing by a check with all of it.
 	memory sync.RWMutex
+	// KeepCalls makes Replay return Result.Calls.
+	KeepCalls bool
 }
 
 // CompileError has the compiler's messages about a student's file, with paths in the workspace, or the reason why a

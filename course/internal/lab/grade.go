@@ -51,13 +51,15 @@ type Result struct {
 	// Scenario is the shortest scenario found that fails a check of a stage, and Trace is the end of its trace.
 	Scenario string   `json:"scenario,omitempty"`
 	Trace    []string `json:"trace,omitempty"`
-	// Steps has the events of Scenario that concern the entry, the election or the read of the failure.
+	// Steps has the events of Scenario that concern the entry, the election, the read or the stuck member of the failure.
 	Steps []string `json:"steps,omitempty"`
 	// At is the simulated time at which Scenario fails, in µs.
 	At int64 `json:"at_us,omitempty"`
 	// In the lab "store", Sequence has the calls and disk operations of a failure, and Plot has a measurement.
 	Sequence []store.Row `json:"sequence,omitempty"`
 	Plot     *store.Plot `json:"plot,omitempty"`
+	// Calls is the file that repeats the calls of a replay, if Build.KeepCalls is set.
+	Calls string `json:"-"`
 }
 
 // canShow reports whether "holdfast lab explore" can show a check of a stage.

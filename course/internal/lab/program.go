@@ -57,12 +57,19 @@ func StartProgram(sources fs.FS, name, dir string) (file string, err error) {
 	return l.file, writeWorkspace(dir, files)
 }
 
+const programReplay = `holdfast lab trace . NAME --calls calls.jsonl
+python3 raft.py --replay calls.jsonl --break 57        # enters pdb before call 57
+node inspect raft.mjs --replay calls.jsonl --break 57
+gdb -ex 'run < calls.jsonl' ./raft                     # any program can read the file on stdin
+` + "```"
+
 // programHandout translates the handout from the terms of package consensus into those of the specification.
 func programHandout(start string) string {
 	text := raftHandout()
 	for pattern, replacement := range map[string]string{
-		"Implement Raft in the directory .*?\\.go`\\.": start,
-		"Read the interface first: .*?consensus`\\.":   "Read the interface first: `" + SpecificationFile + "`.",
+		"Implement Raft in the directory .*?\\.go`\\.":                start,
+		"Read the interface first: .*?consensus`\\.":                  "Read the interface first: `" + SpecificationFile + "`.",
+		"holdfast lab trace \\. NAME --calls .*?outside functions\\.": programReplay,
 		"go vet .*?\n":                                   "",
 		"In Holdfast's repository, `sim/":                "To try random runs or a search of your own, see `holdfast sim --help` for `--protocol DIR`. `",
 		"The grader reads the Go files .*?consensus`\\.": "The grader builds and runs your program as `protocol.json` says. " + stage.ExternalBudgets,

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast"
+	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
 
@@ -31,6 +32,14 @@ var pythonMistakes = []variant{
 	unsafe("prefix-snapshot: a new snapshot discards later entries", `if not self.has_entry(m["index"], m["last_term"]):`, `if m["index"] > self.commit_index:`),
 	unsafe("new-leader-read: a read before the first commit of the term", " or self.term_at(self.commit_index) != self.term", ""),
 	unsafe("search-reads: no confirmation", " and self.reads[0][0] <= self.reached_by_quorum(self.confirmed)", ""),
+}
+
+// plainPrograms send all entries from nextIndex in each message, as Figure 2 says.
+var plainPrograms = map[string]variant{
+	"python": edit("plain", "MAX_ENTRIES = 64", "MAX_ENTRIES = 1 << 30", "        self.next_index[follower] = prev + len(entries) + 1\n", "",
+		"self.continue_at(member, self.next_index[member])", "self.next_index[member] = self.match_index[member] + 1"),
+	"javascript": edit("plain", "maxEntries = 64", "maxEntries = Infinity", "this.nextIndex.set(follower, prev + entries.length + 1);", "",
+		"this.continueAt(member, this.nextIndex.get(member));", "this.nextIndex.set(member, this.matchIndex.get(member) + 1);"),
 }
 
 var runtimes = map[string]string{"python": "python3", "javascript": "node"}
@@ -82,6 +91,9 @@ func TestProgramSolutions(t *testing.T) {
 	}
 	for language := range runtimes {
 		t.Run("correct/"+language, func(t *testing.T) { requireStages(t, buildProgram(t, language, &variant{}), len(Raft.Stages)) })
+		t.Run("plain/"+language, func(t *testing.T) { // the check with the most output
+			requirePassed(t, buildProgram(t, language, new(plainPrograms[language])), func(c stage.Check) bool { return c.Name == "backlog-writes" })
+		})
 	}
 	for _, v := range pythonMistakes {
 		t.Run("wrong/"+v.name, func(t *testing.T) { requireCaught(t, buildProgram(t, "python", &v), v) })

@@ -85,7 +85,7 @@ func raftSolutions(t *testing.T) map[string]string {
 	for original, variants := range map[string][]variant{
 		shortRaft(t):      slices.Concat(shortDesigns, unfinished, raftMistakes()),
 		read("otherraft"): slices.Concat(otherDesigns, preVoteMistakes),
-		read("paperraft"): slices.Concat(paperDesigns, paperMistakes, slices.Collect(maps.Values(accidents))),
+		read("paperraft"): slices.Concat(paperDesigns, optionDesigns, []variant{plainDesign, allOptions}, paperMistakes, sizeMistakes, slices.Collect(maps.Values(accidents))),
 	} {
 		for _, v := range variants {
 			code := strings.ReplaceAll(original, "\r\n", "\n")
@@ -141,10 +141,16 @@ func TestRaftSolutions(t *testing.T) {
 	for _, v := range slices.Concat(shortDesigns, otherDesigns, paperDesigns) {
 		run("correct", v.name, *seedSets, func(t *testing.T, b *Build) { requireStages(t, b, len(stage.Stages)) })
 	}
+	for _, v := range optionDesigns {
+		run("options", v.name, 1, func(t *testing.T, b *Build) { requirePassed(t, b, dependsOnOptions) })
+	}
+	for _, v := range []variant{plainDesign, allOptions} {
+		run("correct", v.name, 1, func(t *testing.T, b *Build) { requireStages(t, b, len(stage.Stages)) })
+	}
 	for i, v := range append([]variant{edit("empty")}, unfinished...) {
 		run("unfinished", v.name, 1, func(t *testing.T, b *Build) { requireStages(t, b, i) })
 	}
-	wrong := slices.Concat(raftMistakes(), paperMistakes, preVoteMistakes)
+	wrong := slices.Concat(raftMistakes(), paperMistakes, preVoteMistakes, sizeMistakes)
 	for _, v := range wrong {
 		sets := uint(1)
 		if isRandom(v.name) {
@@ -195,6 +201,20 @@ func requireStages(t *testing.T, b *Build, solved int) {
 	}
 }
 
+// requirePassed requires the selected checks to pass.
+func requirePassed(t *testing.T, b *Build, selected func(stage.Check) bool) {
+	for _, s := range stage.Stages {
+		for _, c := range s.Checks {
+			if !selected(c) {
+				continue
+			}
+			if r, err := b.run(t.Context(), Check{Name: c.Name, Stage: s.Name}); err != nil || r.Verdict != Passed {
+				t.Errorf("%s is %s: %s\n%s (%v)", c.Name, r.Verdict, r.Reason, r.Detail, err)
+			}
+		}
+	}
+}
+
 // requireCaught requires the mistake's check to fail, with a scenario that repeats the failure.
 func requireCaught(t *testing.T, b *Build, v variant) {
 	name, _, _ := strings.Cut(v.name, ":")
@@ -202,6 +222,9 @@ func requireCaught(t *testing.T, b *Build, v variant) {
 	r, err := b.run(t.Context(), check)
 	if err != nil || r.Verdict == Passed || r.Reason == "" || v.unsafe && (r.Verdict != Unsafe || r.Scenario == "") {
 		t.Fatalf("seeds %d: %s: %s (%v)", b.Seed, r.Verdict, r.Detail, err)
+	}
+	if strings.HasPrefix(v.name, "first-conflict: backtracking") && len(r.Steps) == 0 { // a storm of messages
+		t.Errorf("got %s (%s), want the exchange that repeats", r.Verdict, r.Reason)
 	}
 	if b.Seed == 0 {
 		t.Logf("%s, in %d lines: %s", r.Verdict, strings.Count(r.Scenario, "\n"), r.Reason)

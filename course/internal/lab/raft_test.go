@@ -27,7 +27,7 @@ func TestRaftRequirementsHaveWrongSolutions(t *testing.T) {
 	for _, sentence := range uncovered {
 		t.Errorf("no wrong solution violates %q", sentence)
 	}
-	for _, v := range slices.Concat(raftMistakes(), paperMistakes, preVoteMistakes) {
+	for _, v := range slices.Concat(raftMistakes(), paperMistakes, preVoteMistakes, sizeMistakes) {
 		name, _, _ := strings.Cut(v.name, ":")
 		if _, err := Raft.Check(name); err != nil {
 			t.Error(err)

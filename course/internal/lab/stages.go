@@ -161,13 +161,13 @@ func (b *Build) stageResult(c Check, o stage.Outcome, output string) Result {
 	}
 	return Result{
 		Name: c.Name, Stage: c.Stage, Verdict: o.Verdict, Invariant: o.Invariant, Reason: o.Reason, Detail: o.Detail, Events: o.Events,
-		Stack: b.stack(o.Stack), Output: lastLines(output), Scenario: o.Scenario, Trace: o.Trace, Steps: o.Steps, At: o.At,
+		Stack: b.stack(o.Stack), Output: lastLines(output), Scenario: o.Scenario, Trace: o.Trace, Steps: o.Steps, At: o.At, Calls: o.Calls,
 	}
 }
 
 // search runs a check's seeds. A second process shrinks a failure, so that a limit during shrinking can't change the verdict.
 func (b *Build) search(ctx context.Context, c Check) (o stage.Outcome, output string, err error) {
-	output, err = b.perform(ctx, stage.Job{Check: c.Name, Seeds: b.Seed, Suspect: b.cause != ""}, &o)
+	output, err = b.perform(ctx, stage.Job{Check: c.Name, Seeds: b.Seed, Suspect: b.cause != "", Calls: b.KeepCalls}, &o)
 	if err != nil || o.Verdict == Passed || o.Verdict == Limit || o.Scenario == "" || o.Steps != nil {
 		return o, output, err
 	}
@@ -184,7 +184,7 @@ func (b *Build) Replay(ctx context.Context, c Check) (Result, error) {
 	budget := b.budget(1)
 	budget.Memory *= 4 // for the trace
 	ctx = runlimit.WithBudget(ctx, budget)
-	job := stage.Job{Scenario: c.Run.Text}
+	job := stage.Job{Scenario: c.Run.Text, Calls: b.KeepCalls}
 	if job.Scenario == "" {
 		found, output, err := b.search(ctx, c)
 		if job.Scenario = found.Scenario; err != nil || job.Scenario == "" {

@@ -3,6 +3,7 @@ package procusage
 import (
 	"fmt"
 	"os"
+	"time"
 )
 
 func usageOf(pid int) (Usage, error) {
@@ -25,3 +26,6 @@ func usageOf(pid int) (Usage, error) {
 	u.RSSPeak, err = parseStatus(status, "VmHWM")
 	return u, err
 }
+
+// Interval is a period at which repeated calls of Of cost little.
+const Interval = 20 * time.Millisecond

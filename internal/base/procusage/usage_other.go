@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"strconv"
+	"time"
 )
 
 // usageOf asks ps: macOS has no /proc.
@@ -16,3 +17,6 @@ func usageOf(pid int) (Usage, error) {
 	}
 	return parsePS(string(out))
 }
+
+// Interval is a period at which repeated calls of Of cost little.
+const Interval = 300 * time.Millisecond

@@ -36,3 +36,6 @@ func usageOf(pid int) (Usage, error) {
 	}
 	return Usage{CPU: span(kernel) + span(user), RSSBytes: int64(m.workingSet), RSSPeak: int64(m.peakWorkingSet)}, nil
 }
+
+// Interval is a period at which repeated calls of Of cost little.
+const Interval = 20 * time.Millisecond

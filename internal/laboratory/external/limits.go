@@ -4,7 +4,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/metrics"
 	"strings"
 	"syscall"
@@ -16,8 +15,8 @@ import (
 )
 
 const (
-	pollEvery = 20 * time.Millisecond
-	// Costly measurements are made once in rarePolls polls.
+	pollEvery = procusage.Interval
+	// The descendants of a process are listed once in rarePolls polls.
 	rarePolls = 16
 	// A program gets stackTime and stackBytes of further memory or stderr to print its stack.
 	stackTime  = 3 * time.Second
@@ -37,8 +36,6 @@ type gauge struct {
 func (g *gauge) update() time.Duration {
 	if g.polls++; g.polls%rarePolls == 1 {
 		g.family = procusage.Family(g.family[0])
-	} else if runtime.GOOS != "linux" && runtime.GOOS != "windows" { // each measurement starts ps
-		return 0
 	}
 	before := g.CPU
 	g.Usage = procusage.Usage{}

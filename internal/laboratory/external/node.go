@@ -114,12 +114,25 @@ func (n *node) finish() (accepted bool) {
 }
 
 // Dump implements [remote.Node].
-func (n *node) Dump() (dump string) {
+func (n *node) Dump() string { return n.dump("dump") }
+
+// Variables implements [remote.Node]. The call repeats the previous number, so that a trace changes no other input.
+func (n *node) Variables() string {
+	for _, call := range []string{"variables", "dump"} {
+		if n.program.hello.has(call) {
+			n.session.seq--
+			return n.dump(call)
+		}
+	}
+	return ""
+}
+
+func (n *node) dump(call string) (dump string) {
 	s := n.session
-	if !n.program.hello.has("dump") {
+	if !n.program.hello.has(call) {
 		return ""
 	}
-	s.begin(n.id, "dump")
+	s.begin(n.id, call)
 	s.finish(func(_ []byte, r *reply) error {
 		if !isNull(r.Dump) {
 			dump = string(r.Dump)

@@ -2,6 +2,7 @@ package external
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -13,7 +14,7 @@ import (
 
 // The limits on the output of one call.
 const (
-	replyBytesMax  = 16 << 20
+	replyBytesMax  = 64 << 20
 	stderrBytesMax = 1 << 20
 )
 
@@ -72,6 +73,7 @@ func startProcess(dir string, words []string) (*process, error) {
 	}
 	p.replies = bufio.NewScanner(p.stdout)
 	p.replies.Buffer(make([]byte, 64<<10), replyBytesMax)
+	p.replies.Split(longLines())
 	go func() {
 		_ = c.Wait()   // ProcessState has the result
 		_ = c.Cancel() // a child of the program could keep stdout open
@@ -80,6 +82,19 @@ func startProcess(dir string, words []string) (*process, error) {
 	}()
 	go p.watch(c.Process, stackSignal(words[0]))
 	return p, nil
+}
+
+// longLines is bufio.ScanLines, but doesn't search the beginning of a line again after each read.
+func longLines() bufio.SplitFunc {
+	searched := 0
+	return func(data []byte, atEOF bool) (int, []byte, error) {
+		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
+			searched = len(data)
+			return 0, nil, nil
+		}
+		searched = 0
+		return bufio.ScanLines(data, atEOF)
+	}
 }
 
 // openFiles returns the program's ends of the standard files.

@@ -9,6 +9,7 @@
 //	features.go  the optional methods of that Node
 //	reply.go     the parser of replies
 //	dialog.go    the use of a process for other calls, in the lab "store"
+//	canonical.go the one text of equal messages and records
 package external
 
 import (
@@ -28,6 +29,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 )
 
@@ -183,7 +185,7 @@ func (p *Program) start(ctx context.Context) (_ *process, h hello, err error) {
 		return nil, h, errClosed
 	}
 	s := &session{program: p, process: proc, ctx: ctx, limit: startTimeMax}
-	s.input = []byte(`{"seq":0,"call":"hello","version":1}` + "\n")
+	s.input = []byte(remote.Hello)
 	if s.exchange(func(line []byte) error { return h.parse(line) }); s.fault != nil {
 		p.end(proc)
 		return nil, h, &InvalidError{s.fault.Text}

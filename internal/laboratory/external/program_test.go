@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
@@ -74,6 +75,9 @@ func serve(behavior string) {
 func begin(behavior string) {
 	if address, ok := strings.CutPrefix(behavior, "parent "); ok {
 		_ = exec.Command(os.Args[0], programFlag, "child "+address).Start() // the test waits for the child
+	}
+	for behavior == "spin" {
+		runtime.Gosched()
 	}
 	if behavior == "hang" {
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -186,7 +190,7 @@ func TestFaults(t *testing.T) {
 		"exit once":      {harness.CheckProgramExit, "A second run", atCampaign},
 		"print":          {harness.CheckProgramOutput, "stray output", "debugging", atCampaign},
 		"two replies":    {harness.CheckProgramOutput, "stray output", "last input: "},
-		"endless stdout": {harness.CheckProgramOutput, "16 MiB to stdout", atCampaign},
+		"endless stdout": {harness.CheckProgramOutput, "64 MiB to stdout", atCampaign},
 		"endless stderr": {harness.CheckHang, "1 MiB to stderr", atCampaign},
 		"misspelled":     {harness.CheckProgramOutput, `unknown field "efects"`, atCampaign},
 		"global":         {harness.CheckNondeterminism, "another reply", atCampaign},
@@ -204,6 +208,14 @@ func TestHang(t *testing.T) {
 	requireFailure(t, r.Failure, harness.CheckHang, "did not reply", `last input: {"seq":1,"call":"start"`)
 	if len(p.running) != 0 {
 		t.Errorf("%d processes run after a hang, want none", len(p.running))
+	}
+}
+
+func TestBudgetCountsCPUTime(t *testing.T) {
+	for behavior, want := range map[string]string{"spin": "exceeded its memory or CPU time", "hang": "did not reply"} {
+		ctx := runlimit.WithBudget(t.Context(), &runlimit.Budget{Memory: 4 << 30, CPU: 300 * time.Millisecond})
+		r := play(t, open(t, behavior).Protocol(ctx), oneCampaign, harness.Options{HangAfter: time.Second})
+		requireFailure(t, r.Failure, harness.CheckHang, want)
 	}
 }
 

@@ -27,7 +27,7 @@ type hello struct {
 	Majorities bool           `json:"majorities"`
 }
 
-var features = []string{"view", "campaign", "snapshot", "read", "dump"}
+var features = []string{"view", "campaign", "snapshot", "read", "dump", "variables"}
 
 func (h *hello) parse(line []byte) error {
 	if err := decodeReply(line, h, &h.Seq, 0); err != nil {
@@ -189,20 +189,6 @@ func (e *effect) perform(host consensus.Host) {
 	case "serve_read":
 		host.ServeRead(*e.ID)
 	}
-}
-
-// canonical sorts the fields of all objects, because many JSON libraries write them in the order of a hash table. It also
-// returns the field "type", or "".
-func canonical(text []byte) (sorted, kind string, err error) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	var v any
-	if err := decoder.Decode(&v); err != nil {
-		return "", "", err
-	}
-	fields, _ := v.(map[string]any)
-	kind, _ = fields["type"].(string)
-	return encode(v), kind, nil
 }
 
 // encode uses as few escapes as possible, for programs with a JSON parser of their own.

@@ -1,6 +1,7 @@
 package external
 
 import (
+	"encoding/json"
 	"os"
 	"regexp"
 	"slices"
@@ -133,6 +134,26 @@ func FuzzReply(f *testing.F) {
 			if again, _, err := canonical([]byte(e.value.JSON)); err != nil || again != e.value.JSON || strings.Contains(again+e.value.String(), "\n") {
 				t.Errorf("the value %q becomes %q (%v), want the same text on one line", e.value.JSON, again, err)
 			}
+		}
+	})
+}
+
+// FuzzCanonical compares canonical with decoding into maps and encoding again.
+func FuzzCanonical(f *testing.F) {
+	for _, text := range []string{`1e3`, ` [ ] `, `{"b" : [1, {"type":"x","a":{}}], "typ\u0065":"T\/\"", "a":null}`, `{"type":"a","type":[","]}`, "[{\"type\":\"\xff\u2028<\"}]"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		decoder := json.NewDecoder(strings.NewReader(text))
+		decoder.UseNumber()
+		var v any
+		if !json.Valid([]byte(text)) || decoder.Decode(&v) != nil {
+			return
+		}
+		fields, _ := v.(map[string]any)
+		wantKind, _ := fields["type"].(string)
+		if got, kind, err := canonical([]byte(text)); err != nil || got != encode(v) || kind != wantKind {
+			t.Errorf("got %s, %q, %v; want %s, %q", got, kind, err, encode(v), wantKind)
 		}
 	})
 }

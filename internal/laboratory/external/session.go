@@ -21,6 +21,9 @@ type session struct {
 	process *process // nil if no process could be started, and after Close
 	ctx     context.Context
 	limit   time.Duration
+	// See remote.Scope.
+	fresh bool
+	save  func(seq uint64, line []byte)
 
 	nodes []consensus.ID // that the program holds
 	// The current call. The numbers of calls begin again in each session, so a repeated run has the same inputs.
@@ -37,11 +40,16 @@ func sessionOf(ctx context.Context, p *Program, scope *remote.Scope) *session {
 	if scope.Session != nil {
 		return scope.Session.(*session)
 	}
-	s := &session{program: p, ctx: ctx, limit: scope.HangAfter}
+	s := &session{program: p, ctx: ctx, limit: scope.HangAfter, fresh: scope.Fresh, save: scope.Save}
 	scope.Session = s
 	scope.Supervised.Store(true)
 	var err error
-	if s.process, err = p.acquire(ctx); err != nil {
+	if scope.Fresh {
+		s.process, _, err = p.start(ctx)
+	} else {
+		s.process, err = p.acquire(ctx)
+	}
+	if err != nil {
 		s.fault = &remote.Fault{Check: remote.CheckExit, Text: "Another process of the program could not be started.\n" + err.Error()}
 	}
 	return s
@@ -69,6 +77,9 @@ func (s *session) text(name, value string) { s.raw(name, encode(value)) }
 // finish performs the call, and returns its text on stderr. The result of use, which may be nil, refuses a reply.
 func (s *session) finish(use func(line []byte, r *reply) error) (stderr string) {
 	s.input = append(s.input, "}\n"...)
+	if s.save != nil && s.fault == nil && s.call != "dump" && s.call != "variables" {
+		s.save(s.seq, s.input)
+	}
 	return s.exchange(func(line []byte) error {
 		r, err := parseReply(line, s.seq)
 		if err != nil || use == nil {
@@ -148,7 +159,7 @@ func (s *session) Close() *remote.Fault {
 	for len(s.nodes) > 0 {
 		s.discard(s.nodes[0])
 	}
-	if s.process != nil && s.fault == nil {
+	if s.process != nil && s.fault == nil && !s.fresh {
 		s.program.release(s.process)
 	} else if s.process != nil {
 		s.program.end(s.process)

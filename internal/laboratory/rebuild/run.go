@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/base/procusage"
 	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
 )
 
@@ -123,14 +124,15 @@ func (r Runner) call(ctx context.Context, job string, cpu time.Duration, request
 		return "", err
 	}
 	platform.Adopt(c.Process)
-	_ = c.Wait() // the files and ProcessState tell how the process ended
+	outOfMemory := waitWithin(c, budget.Memory+budget.Memory/8)
 	output = printed.String()
 	if ctx.Err() != nil {
 		return output, ctx.Err()
 	}
-	if text, err := os.ReadFile(report); err == nil {
+	if text, err := os.ReadFile(report); err == nil || outOfMemory {
 		reason, stacks, _ := strings.Cut(string(text), "\n")
-		if reason == runlimit.MemoryReason(budget.Memory) {
+		if memory := runlimit.MemoryReason(budget.Memory); outOfMemory || reason == memory {
+			reason = memory
 			budget.OutOfMemory.Store(true)
 		}
 		return output, &Aborted{Limit: true, Reason: reason, Stacks: stacks, Output: output}
@@ -146,6 +148,23 @@ func (r Runner) call(ctx context.Context, job string, cpu time.Duration, request
 		return output, errors.New(response.Error)
 	}
 	return output, nil
+}
+
+// waitWithin waits for a process, and kills the process if its resident memory exceeds a limit. The process's own watchdog
+// gives a stack, but can be late: the Go runtime suspends that watchdog while a collection waits for a large copy.
+func waitWithin(c *exec.Cmd, memory int64) (killed bool) {
+	exited := make(chan error, 1)
+	go func() { exited <- c.Wait() }()
+	for {
+		select {
+		case <-exited: // the files and ProcessState tell how the process ended
+			return killed
+		case <-time.After(procusage.Interval):
+			if u, err := procusage.Of(c.Process.Pid); err == nil && u.RSSBytes > memory && !killed {
+				killed = c.Process.Kill() == nil
+			}
+		}
+	}
 }
 
 // exited describes a process that ended early, with the Go runtime's message if there is one.

@@ -20,6 +20,9 @@ const (
 	CheckHang   = "hang"
 )
 
+// Hello is the first line that a program receives.
+const Hello = `{"seq":0,"call":"hello","version":1}` + "\n"
+
 // Fault is a failure of a program. The first line of Text is a sentence.
 type Fault struct{ Check, Text string }
 
@@ -30,10 +33,12 @@ type Host interface {
 	Fail(*Fault)
 }
 
-// Node is the part of a remote consensus.Node that a search uses.
+// Node is the part of a remote consensus.Node that searches and traces use.
 type Node interface {
 	// Dump returns the whole state as text, or "" if the program has no dump of that state.
 	Dump() string
+	// Variables returns the state as JSON for a reader, or "".
+	Variables() string
 }
 
 // Session is the use of one process by the Nodes of one Scope.
@@ -46,10 +51,14 @@ type Session interface {
 
 // Scope belongs to one run or one search.
 type Scope struct {
-	// HangAfter is the real time that a call may take.
+	// HangAfter is the time for which a call may compute or block.
 	HangAfter time.Duration
 	// Transcript, if not nil, receives each call with its reply in canonical form.
 	Transcript func(input, reply string)
+	// Save, if not nil, receives the line of each call that changes a Node, before the program does.
+	Save func(seq uint64, line []byte)
+	// Fresh asks for a process that no other scope uses, before or after.
+	Fresh bool
 	// Session is nil until a remote Node starts.
 	Session Session
 	// Supervised is set with Session. The session then enforces HangAfter, because the session can end a hung call.

@@ -78,3 +78,20 @@ func TestProtocolInOwnModule(t *testing.T) {
 		t.Errorf("two entries with the same index and term are shown as %q and %q", first, third)
 	}
 }
+
+func TestStuckMember(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "stuck.txt")
+	scenario := "nodes 3\nelection 30s heartbeat 20ms\nisolate 3\ncampaign 1\nput a 1\nuncut 1>3\nexpect caught-up 3 within 1s\n"
+	if err := os.WriteFile(file, []byte(scenario), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	p := open(t, explore(t, binary(t), "--protocol", "short-raft", file))
+	p.await(query("[data-key=member-3].lit"))
+	if why := p.text("#why"); !strings.Contains(why, "n3 sends 25 times to n1 (lost)") || !strings.Contains(why, "nextIndex = {") {
+		t.Errorf("the failure's steps are %q", why)
+	}
+	p.click("[data-key=member-3]")
+	if why := p.text("#why"); !strings.Contains(why, "n3 changes timer: ") {
+		t.Errorf("the member's events are %q", why)
+	}
+}

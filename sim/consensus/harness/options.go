@@ -33,11 +33,18 @@ type Options struct {
 	// Film fills Result.Film for the explorer, from FilmFrom to FilmTo (µs; 0: the end).
 	Film             bool
 	FilmFrom, FilmTo int64
+	// Variables adds the variables that each call changes in its Node to the trace and the film. Both then omit most
+	// of a storm of messages.
+	Variables bool
+	// Calls, if not nil, receives the calls of all Nodes, for a replay without the simulator: a program's input lines, or
+	// else a Go test for the Node's package, which must have the variable Protocol. The trace then numbers the calls.
+	Calls io.Writer
 	// Twice repeats the run, and reports a difference as a failure of [CheckNondeterminism].
 	Twice bool
 	// HangAfter is the real time after which a call of the Node counts as a hang; 0 means 10 s.
 	HangAfter time.Duration
 
+	compare    bool                      // see world.Setup
 	actionsMax int                       // see world.Setup
 	transcript func(input, reply string) // see remote.Scope
 }
@@ -64,6 +71,7 @@ func (o Options) world(p consensus.Protocol, stopAtCall uint64) (*world.World, e
 	return world.New(world.Setup{
 		Protocol: p, Scenario: s, Random: o.Scenario == nil, Set: o.Set, Disk: disk, Do: o.Do, Trace: o.Trace,
 		Film: o.Film, FilmFrom: o.FilmFrom, FilmTo: o.FilmTo, ActionsMax: o.actionsMax, StopAtCall: stopAtCall,
+		Variables: o.Variables, Calls: o.Calls, Compare: o.compare,
 	})
 }
 
@@ -116,7 +124,7 @@ func (o Options) withSeed(seed uint64) Options {
 
 // plain returns options for the same run without additional output.
 func (o Options) plain() Options {
-	o.Trace, o.Film, o.Twice = nil, false, false
+	o.Trace, o.Calls, o.Film, o.Twice = nil, nil, false, false
 	return o
 }
 

@@ -40,6 +40,7 @@ func Run(p consensus.Protocol, o Options) sim.Result {
 	case programFailed(second.Failure) && isRemote(p):
 		setFailure(&r, second.Failure.Check, second.Failure.Text+"\nThe first run of the same seed did not fail in this way.")
 	default:
+		again.Variables = false
 		text, at := nondeterminismOf(p, again)
 		setFailure(&r, CheckNondeterminism, text)
 		r.Failure.At = at
@@ -59,6 +60,26 @@ func Measure(p consensus.Protocol, o Options) sim.Result {
 		probed.Scenario = s
 		return runOnce(p, probed)
 	})
+}
+
+// SharedState tests whether the Nodes of a run influence each other outside the Host, as through a global variable. Such
+// Nodes can fail any check without a mistake in their protocol. SharedState repeats the first calls of each Node alone,
+// and describes a difference, or returns "".
+func SharedState(p consensus.Protocol, o Options) string {
+	o = o.plain()
+	o.Variables, o.compare = false, true
+	w, err := o.world(p, 0)
+	if err != nil {
+		return ""
+	}
+	if hungCall, _ := supervise(w, o.seed(), o.HangAfter); hungCall != 0 {
+		return ""
+	}
+	var text string
+	if outcome, _ := watch(func() { text = w.SharedState() }, &w.Calls, &w.Abandoned, &w.Remote, o.HangAfter); outcome.State != coroutine.Returned {
+		return ""
+	}
+	return text
 }
 
 func failed(r *sim.Result, check string) bool { return r.Failure != nil && r.Failure.Check == check }

@@ -67,6 +67,8 @@ export class Film {
     this.beats = this.notes.filter((n) => n.kind === "tell" || n.kind === "question");
     /** The failed checks, without the scenario's own expectations. */
     this.violations = this.notes.filter((n) => n.kind === "failure" && n.what !== "scenario");
+    /** The failures with evidence. An expectation no longer counts once the user has left the script. */
+    this.explained = this.notes.filter((n) => n.kind === "failure" && n.highlights && (n.what !== "scenario" || n.at < this.freeFrom));
     /** @type {Ask[]} */
     this.asked = film.asked || [];
     /** The trips of the named clients' messages, for which playback slows down. */
@@ -209,8 +211,8 @@ export class Film {
     return this.evidence(time)?.highlights || beat?.at === time && beat.highlights || [];
   }
 
-  /** The failure up to a time that names its entry, election or read. Its reason lists the steps that matter. @param {number} time */
-  evidence(time) { return this.violations.find((n) => n.at <= time && n.highlights); }
+  /** The failure up to a time that names its entry, election, read or stuck member. Its reason lists the steps that matter. @param {number} time */
+  evidence(time) { return this.explained.find((n) => n.at <= time); }
 
   /** The duration of the latest trip if that trip is under way at a time, or else Infinity. @param {number} time */
   tripAt(time) {

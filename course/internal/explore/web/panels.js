@@ -82,7 +82,7 @@ export class Panels {
 
 /** @param {Scene} scene */
 function drawEvents({film, time}) {
-  const listed = (/** @type {Note} */ n) => ["action", "decision", "end"].includes(n.kind) || n.kind === "failure" && n.what !== "scenario";
+  const listed = (/** @type {Note} */ n) => ["action", "decision", "changes", "end"].includes(n.kind) || n.kind === "failure" && n.what !== "scenario";
   const items = film.before(time, listed, 100).map((n) => el("li", {class: n.kind}, el("time", {}, clock(n.at)), sentence(n)));
   update($("log"), items.length ? items : [el("li", {class: "hint"}, "No events yet.")]);
 }

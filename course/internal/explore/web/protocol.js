@@ -10,9 +10,9 @@ import {describe, names, sentence} from "./words.js";
 
 const RECENT = 12;
 
-/** The latest log lines, faults and delivered messages: of one member, or of all. @param {Film} film @param {number} time @param {number} [node] */
+/** The latest log lines and faults; for one member, also its messages and changed variables. @param {Film} film @param {number} time @param {number} [node] */
 function recent(film, time, node) {
-  const notes = film.before(time, (n) => n.kind === "action" || n.kind === "decision" && (!node || n.node === node), RECENT);
+  const notes = film.before(time, (n) => n.kind === "action" || n.kind === "decision" && (!node || n.node === node) || n.kind === "changes" && n.node === node, RECENT);
   const sent = node ? film.frames.slice(0, upTo(film.frames, time, (f) => f.sent)) : [];
   const received = sent.filter((f) => f.to === node && f.arrives >= 0 && f.arrives <= time).reverse();
   const events = [...notes.map((n) => ({at: n.at, text: sentence(n)})), ...received.map((f) => ({at: f.arrives, text: `from n${f.from}: ${f.text}`}))];

@@ -56,7 +56,7 @@
  * @typedef {object} Note something that happened at one moment
  * @property {number} at
  * @property {number} event
- * @property {"action"|"decision"|"step"|"met"|"tell"|"question"|"failure"|"end"|"phase"|"view"|"show"} kind
+ * @property {"action"|"decision"|"changes"|"step"|"met"|"tell"|"question"|"failure"|"end"|"phase"|"view"|"show"} kind
  * @property {number} [node]
  * @property {string} text
  * @property {number} [line]

@@ -94,6 +94,7 @@ function actionText(action) {
 /** An event as a sentence. @param {Note} n */
 export function sentence(n) {
   if (n.kind === "end") return `n${n.node} exits: ${n.reason}`;
+  if (n.kind === "changes") return `n${n.node} changes ${n.text}`;
   if (n.kind !== "decision") return n.kind === "action" ? actionText(n.text) : n.text;
   const known = DECISIONS[n.what || ""];
   return known ? `n${n.node} ${known(n)}${n.reason && !EVIDENT.includes(n.reason) ? ` (${REASONS[n.reason] || n.reason})` : ""}` : `n${n.node}: ${n.text}`;

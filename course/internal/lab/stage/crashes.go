@@ -30,26 +30,35 @@ var nodesLine = regexp.MustCompile(`\nnodes (\d)`)
 
 // interrupted returns a family that repeats each script with power cuts at a sample of its writes, and with the stage's features.
 func interrupted(name, about string, has features, repeats int, scripts []Check) Check {
-	scripts = slices.DeleteFunc(slices.Clone(scripts), func(c Check) bool { return strings.Contains(c.Script, "\nmanual\n") })
+	scripts = timed(scripts)
 	return generated(name, about, has, repeats*len(scripts), func(a *author) {
-		original := scripts[a.variation%len(scripts)]
-		settings, steps, _ := strings.Cut(original.Script, "\n\n")
-		settings = settings[strings.Index(settings, "\nseed ")+1:] + "\n" + a.crashes(4, 10, 20)
-		if !strings.Contains(settings, "Host.SnapshotEntries") {
-			settings += a.snapshots(1, 2, 3, 5)
-		}
-		a.nodes, _ = strconv.Atoi(nodesLine.FindStringSubmatch(settings)[1])
-		a.add("# These are the steps of %s, without its expectations.\n%s", original.Name, settings)
-		for line := range strings.Lines(steps) {
-			if step, _, _ := strings.Cut(line, "#"); strings.TrimSpace(step) != "" {
-				a.attempt(strings.Fields(step))
-			}
-		}
-		a.add("# Every member tries to lead.\nreconnect")
-		for _, member := range a.members() {
-			a.add("campaign %d%s\nwait 5ms\nburst %[1]d\nwait 25ms", member, needsTarget)
-		}
+		a.repeat(scripts[a.variation%len(scripts)], a.crashes(4, 10, 20)+a.moderateSizes(withSnapshots))
 	})
+}
+
+// timed omits the scripts with manual steps.
+func timed(scripts []Check) []Check {
+	return slices.DeleteFunc(slices.Clone(scripts), func(c Check) bool { return strings.Contains(c.Script, "\nmanual\n") })
+}
+
+// repeat writes the steps of a script without its expectations, and with further settings.
+func (a *author) repeat(original Check, further string) {
+	settings, steps, _ := strings.Cut(original.Script, "\n\n")
+	settings = settings[strings.Index(settings, "\nseed ")+1:] + "\n" + further
+	if !strings.Contains(settings, "Host.SnapshotEntries") {
+		settings += a.snapshots(1, 2, 3, 5)
+	}
+	a.nodes, _ = strconv.Atoi(nodesLine.FindStringSubmatch(settings)[1])
+	a.add("# These are the steps of %s, without its expectations.\n%s", original.Name, settings)
+	for line := range strings.Lines(steps) {
+		if step, _, _ := strings.Cut(line, "#"); strings.TrimSpace(step) != "" {
+			a.attempt(strings.Fields(step))
+		}
+	}
+	a.add("# Every member tries to lead.\nreconnect")
+	for _, member := range a.members() {
+		a.add("campaign %d%s\nwait 5ms\nburst %[1]d\nwait 25ms", member, needsTarget)
+	}
 }
 
 // attempt writes a script's step in a form that can't fail, and that takes little time if a crash has made the step futile.
@@ -91,19 +100,24 @@ func (a *author) attempt(words []string) {
 // waiting for timeouts, so these scripts reach far more changes of the leader with the same number of calls.
 func mixed(name, about string, has features, seeds int) Check {
 	return generated(name, about, has, seeds, func(a *author) {
-		a.nodes = []int{3, 5, 3, 4, 3, 2, 3, 5, 3, 1}[a.variation%10]
-		a.add("seed 1\nnodes %d\nelection 200ms..400ms heartbeat 20ms\nset Load.Keys 1", a.nodes)
-		if has < withDisk { // the closing phase must not restart the members
-			a.add("faults %s", strings.ReplaceAll(networkFaults, " ", ","))
-		}
-		if has < withReads {
-			a.add("set Load.ReadPercent 0")
-		}
-		a.add("%s%s", a.snapshots(1, 2, 3, 5), a.crashes(0, 5, 15, 25))
-		for range 10 {
-			a.term()
-		}
+		a.mix(a.moderateSizes(withSnapshots))
 	})
+}
+
+// mix writes one such script, with further settings.
+func (a *author) mix(further string) {
+	a.nodes = []int{3, 5, 3, 4, 3, 2, 3, 5, 3, 1}[a.variation%10]
+	a.add("seed 1\nnodes %d\nelection 200ms..400ms heartbeat 20ms\nset Load.Keys 1", a.nodes)
+	if a.has < withDisk { // the closing phase must not restart the members
+		a.add("faults %s", strings.ReplaceAll(networkFaults, " ", ","))
+	}
+	if a.has < withReads {
+		a.add("set Load.ReadPercent 0")
+	}
+	a.add("%s%s%s", a.snapshots(1, 2, 3, 5), a.crashes(0, 5, 15, 25), further)
+	for range 10 {
+		a.term()
+	}
 }
 
 // term lets a member campaign, often the same member again, and then mixes requests and faults.

@@ -23,7 +23,7 @@ const (
 // family returns a check whose scripts begin with an elected leader and equal logs.
 func family(name, about string, has features, body func(*author)) Check {
 	return generated(name, about, has, 80, func(a *author) {
-		a.begin(pick(a, 3, 3, 5), a.snapshots(1, 2, 3, 5, 20))
+		a.begin(pick(a, 3, 3, 5), a.snapshots(1, 2, 3, 5, 20)+a.moderateSizes(withLog))
 		body(a)
 	})
 }

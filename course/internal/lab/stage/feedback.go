@@ -15,6 +15,9 @@ const (
 	Limit     = "limit"
 )
 
+// SharedState is the Invariant of a failure that state outside the nodes has caused.
+const SharedState = "shared state"
+
 var passed, unsafe = sim.Passed.String(), sim.Unsafe.String()
 
 // Feedback explains a failure to a student.
@@ -45,6 +48,7 @@ var checkHarms = map[string]string{
 	harness.CheckFlood:              "messages or writes multiplied without end, which overloads the cluster",
 	harness.CheckPanic:              "the code panicked, which crashes the member",
 	harness.CheckNondeterminism:     "the code is not deterministic, so its failures can't be replayed",
+	SharedState:                     "the nodes share state, which real members can't, so the run says nothing about consensus",
 	harness.CheckInterface:          "the code broke a rule of package consensus, so the run can't be checked",
 	harness.CheckProgramExit:        "the program ended during a call, so the run can't be checked",
 	harness.CheckProgramOutput:      "the program's output was not a valid reply, so the run can't be checked",

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
@@ -32,6 +33,8 @@ type Job struct {
 	Suspect bool
 	// Without a Check, the job runs Scenario once, and returns its whole trace.
 	Scenario string
+	// Calls asks for Outcome.Calls. A call in Go then counts as a hang before the runner's watchdog ends the process.
+	Calls bool
 }
 
 // Outcome describes one run: the worst failure of a job, or else its first run.
@@ -41,15 +44,26 @@ type Outcome struct {
 	At           int64  // the simulated time of the failure, µs
 	Scenario     string // repeats the run; "" if no run can be repeated
 	Trace        []string
-	// Steps has the events that concern the entry, the election or the read of a failure. A run that is yet to be shrunk has none.
+	// Steps has the events that concern the entry, the election, the read or the stuck member of a failure. A run that
+	// is yet to be shrunk has none.
 	Steps []string
+	// Calls is the file of harness.Options.Calls.
+	Calls string
+
+	options *harness.Options // of the run, if the outcome has one
+	traffic int64            // see trafficMax
 }
 
 // Perform does the job.
 func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 	if j.Check == "" {
-		var trace strings.Builder
-		o, err := play(p, j.Scenario, harness.Options{Trace: &trace, Film: true})
+		var trace, calls strings.Builder
+		options := harness.Options{Trace: &trace, Film: true, HangAfter: j.hangAfter(p)}
+		if j.Calls {
+			options.Calls = &calls
+		}
+		o, err := play(p, j.Scenario, options)
+		o.Calls = calls.String()
 		o.Trace = beforeFailure(strings.Split(strings.TrimSuffix(trace.String(), "\n"), "\n"))
 		return o, err
 	}
@@ -65,6 +79,9 @@ func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 			return Outcome{Feedback: Feedback{Verdict: Unwritten, Reason: "the node has no method " + method}}, nil
 		}
 		o, err := j.check(p, s.Checks[i])
+		if detail := j.sharedState(p, o); detail != "" {
+			return Outcome{Feedback: Feedback{Verdict: sim.Crashed.String(), Invariant: SharedState, Reason: checkHarms[SharedState], Detail: detail}}, nil
+		}
 		if (o.Invariant == harness.CheckTermAndVote || o.Invariant == harness.CheckScenario) && hidesVote(p) {
 			o = Outcome{Feedback: Feedback{Verdict: Unwritten, Reason: "View leaves Vote 0, so the grader can't check the votes; report the member's vote in its current term"}}
 		}
@@ -73,7 +90,28 @@ func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 	return Outcome{}, fmt.Errorf("no stage has the check %q", j.Check)
 }
 
+func (j Job) hangAfter(p consensus.Protocol) time.Duration {
+	if j.Calls && !isExternal(p) {
+		return 3 * time.Second
+	}
+	return 0
+}
+
+// sharedState describes the state that the nodes of a failed run share, or returns "". The replay of a node in Go has no
+// process of its own, so that replay proves nothing about nondeterministic code.
+func (j Job) sharedState(p consensus.Protocol, o Outcome) string {
+	if o.options == nil || j.Shrink != 0 || slices.Contains([]string{passed, Unwritten, Limit}, o.Verdict) || o.Invariant == harness.CheckFlood ||
+		o.Invariant == harness.CheckNondeterminism && !isExternal(p) {
+		return ""
+	}
+	return harness.SharedState(p, *o.options)
+}
+
 func (j Job) check(p consensus.Protocol, c Check) (Outcome, error) {
+	c.hangAfter = j.hangAfter(p)
+	if c.large && isExternal(p) {
+		c.seeds /= externalLargeShare
+	}
 	if c.Script == "" && isExternal(p) {
 		c.seeds = externalRandomSeeds
 	}
@@ -127,8 +165,9 @@ const (
 
 func (c Check) runSeeds(p consensus.Protocol, first uint64) (worst Outcome, err error) {
 	repeated, failedEvents, failedMax := repeatedSeeds, uint64(0), uint64(failedEventsMax)
+	trafficLeft := int64(trafficMax)
 	if isExternal(p) {
-		repeated, failedMax = externalRepeatedSeeds, externalFailedEventsMax
+		repeated, failedMax, trafficLeft = externalRepeatedSeeds, externalFailedEventsMax, externalTrafficMax
 	}
 	for i := 0; i < c.seeds && failedEvents < failedMax; i++ {
 		o, err := c.run(p, first+uint64(i), i < repeated)
@@ -136,10 +175,16 @@ func (c Check) runSeeds(p consensus.Protocol, first uint64) (worst Outcome, err 
 			return o, err
 		}
 		if o.Verdict != passed {
-			failedEvents += o.Events
+			if failedEvents += o.Events; c.large {
+				failedEvents += failedMax / largeFailuresMax
+			}
 		}
 		if i == 0 || worst.Verdict == passed && o.Verdict != passed {
 			worst = o
+		}
+		if trafficLeft -= o.traffic; c.large && trafficLeft < 0 && i+1 < c.seeds {
+			worst.Reason = cmp.Or(worst.Reason, fmt.Sprintf("%d of %d scripts, within the budget for messages", i+1, c.seeds))
+			break
 		}
 	}
 	return worst, nil
@@ -150,27 +195,32 @@ func (c Check) run(p consensus.Protocol, seed uint64, twice bool) (Outcome, erro
 		c.Script = c.write(seed)
 	}
 	if c.Script != "" {
-		return play(p, strings.Replace(c.Script, "\nseed 1\n", fmt.Sprintf("\nseed %d\n", seed), 1), harness.Options{Twice: twice && !c.costly})
+		return play(p, strings.Replace(c.Script, "\nseed 1\n", fmt.Sprintf("\nseed %d\n", seed), 1), harness.Options{Twice: twice && !c.costly, HangAfter: c.hangAfter})
 	}
 	o := c.random
-	o.Seed, o.Twice = seed, twice
+	o.Seed, o.Twice, o.HangAfter = seed, twice, c.hangAfter
 	r := harness.Run(p, o)
-	return outcomeOf(&r, harness.Script(o, r)), nil
+	return outcomeOf(&r, o, harness.Script(o, r)), nil
 }
 
 func play(p consensus.Protocol, scenario string, o harness.Options) (_ Outcome, err error) {
 	if o.Scenario, err = harness.ParseScenario(scenario, nil, p); err != nil {
 		return Outcome{}, err
 	}
+	o.Variables = o.Film
 	r := harness.Run(p, o)
 	if lines, n := failedLine(r.Failure, scenario); n >= 0 && strings.Contains(lines[n], optionalComment) {
 		r.Failure, scenario = nil, strings.Join(lines[:n], "\n")+"\n"
 	}
-	return outcomeOf(&r, scenario), nil
+	return outcomeOf(&r, o, scenario), nil
 }
 
-func outcomeOf(r *sim.Result, scenario string) Outcome {
-	o := Outcome{Feedback: Feedback{Verdict: passed}, Seed: r.Seed, Events: r.Events, Scenario: scenario}
+func outcomeOf(r *sim.Result, options harness.Options, scenario string) Outcome {
+	o := Outcome{Feedback: Feedback{Verdict: passed}, Seed: r.Seed, Events: r.Events, Scenario: scenario, options: &options}
+	if r.Metrics != nil {
+		whole := &r.Metrics.Windows[0]
+		o.traffic = whole.MessageBytes + whole.Messages*messageCost
+	}
 	if f := r.Failure; f != nil {
 		o.Feedback, o.At, o.Trace = Explain(f, scenario), f.At, beforeFailure(r.Recent)
 		o.Steps = stepsOf(r.Film)

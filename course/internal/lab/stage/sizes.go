@@ -5,7 +5,7 @@ import "slices"
 // sizes returns a family that requires exactly a majority, of any members, in clusters of one to five members.
 func sizes(name, about string, has features) Check {
 	return generated(name, about, has, 20, func(a *author) {
-		a.configure(a.size(), a.snapshots(1, 2, 3, 5)+pick(a, "", "set Net.DupPPM 300000\n"))
+		a.configure(a.size(), a.snapshots(1, 2, 3, 5)+pick(a, "", "set Net.DupPPM 300000\n")+a.moderateSizes(withLog))
 		a.leader = 0
 		for range 3 {
 			order := a.members()

@@ -12,6 +12,7 @@ import (
 	"embed"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
@@ -34,8 +35,11 @@ type Check struct {
 	seeds  int
 	write  func(seed uint64) string // nil except in a family, whose Script is that of seed 1
 	costly bool                     // no run is repeated to detect nondeterminism
+	large  bool                     // the runs have a budget for their messages
 	random harness.Options
 	bounds *bounds // nil except in a search
+
+	hangAfter time.Duration // see Job.Calls
 }
 
 // seedsPerSet separates the sets of seeds. No check has more seeds.
@@ -47,6 +51,7 @@ const randomSeeds = 300
 const (
 	networkFaults = "partition loss delay duplicate pause clock"
 	allFaults     = ""
+	variety       = "Host.VariedPercent=25 Host.SnapshotBytesMax=1024 Load.CommandBytesMax=512 "
 	noReads       = "Load.ReadPercent=0 "
 	noSnapshots   = "Host.SnapshotEntries=0 "
 )
@@ -81,6 +86,9 @@ var Stages = []Stage{
 			backlogs("backlog-writes", "Long series of lost messages, conflicting entries, terms or writes, and a large command.", withLog,
 				missedEntries(0), (*author).lostRequests, (*author).lostReplies, (*author).conflictingEntries, (*author).longSilence, (*author).manyTerms, (*author).largeCommand, endlessWrites("slow $L-$F 15ms")),
 			mixed("mixed-network", "Campaigns, writes, partitions and late messages in quick succession, with one to five members.", withLog, 100),
+			generated("unequal-members", "The members' timeouts and options differ. The leader fails when an outdated member returns.", withLog, 30, (*author).unequalElections),
+			large("large-writes", "A follower catches up on commands of up to 1 MiB, despite slow links, lost and repeated messages, and new leaders.", withLog),
+			varied("varied-writes", "Like `mixed-network`, `large-writes` and the scripts, with commands of all sizes, and other parameters at each member.", withLog, replicationScripts),
 		},
 		replicationSearches,
 		random("random-network", "Clients write during the faults of `random-elections`.", networkFaults, noReads+noSnapshots),
@@ -95,6 +103,8 @@ var Stages = []Stage{
 			interrupted("interrupted-writes", "The scripts so far, with power cuts at some writes, after which the last messages arrive again. Only safety counts.", withDisk,
 				4, slices.Concat(persistenceScripts, replicationScripts, electionScripts)),
 			mixed("mixed-crashes", "Like `mixed-network`, with slow disks and the power cuts of `interrupted-writes`.", withDisk, 200),
+			large("large-crashes", "Like `large-writes`, with power cuts and slow disks.", withDisk),
+			varied("varied-crashes", "Like `varied-writes`, with the power cuts of `interrupted-writes`.", withDisk, slices.Concat(persistenceScripts, replicationScripts)),
 		},
 		persistenceSearches,
 		random("random-crashes", "Clients write during all faults, including power cuts and slow disks.", allFaults, noReads+noSnapshots),
@@ -110,6 +120,8 @@ var Stages = []Stage{
 			interrupted("interrupted-snapshots", "Like `interrupted-writes`, with snapshots.", withSnapshots,
 				2, slices.Concat(snapshotScripts, snapshotScripts, persistenceScripts, replicationScripts)),
 			mixed("mixed-snapshots", "Like `mixed-crashes`, with snapshots.", withSnapshots, 200),
+			large("large-snapshots", "Like `large-crashes`, with snapshots of up to 1 MiB, which newer snapshots replace during a transfer.", withSnapshots),
+			varied("varied-snapshots", "Like `varied-crashes`, with snapshots of all sizes.", withSnapshots, snapshotScripts),
 		},
 		snapshotSearches,
 		random("random-snapshots", "Clients write during all faults, with a snapshot after every five entries.", allFaults, noReads+"Host.SnapshotEntries=5"),
@@ -126,6 +138,8 @@ var Stages = []Stage{
 			interrupted("interrupted-reads", "Like `interrupted-snapshots`, with a read after each write and election.", withReads,
 				2, slices.Concat(readScripts, readScripts, snapshotScripts)),
 			mixed("mixed-reads", "Like `mixed-snapshots`, with reads.", withReads, 150),
+			large("large-reads", "Like `large-snapshots`, with reads.", withReads),
+			varied("varied-reads", "Like `varied-snapshots`, with reads.", withReads, readScripts),
 		},
 		readSearches,
 		random("random-reads", "Clients read and write during all faults, with snapshots in some runs.", allFaults, "Load.ReadPercent=50"),
@@ -161,7 +175,7 @@ func longFigure8() Check {
 
 func random(name, about, faults, settings string) []Check {
 	o := harness.Options{Faults: strings.Fields(faults), Set: map[string]string{}}
-	for _, setting := range strings.Fields(settings) {
+	for _, setting := range strings.Fields(variety + settings) {
 		key, value, _ := strings.Cut(setting, "=")
 		o.Set[key] = value
 	}

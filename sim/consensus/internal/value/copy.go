@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"sync"
 	"unsafe"
 )
@@ -52,6 +53,8 @@ func detach(v reflect.Value, depth int) (err error) {
 	case kind == reflect.Array:
 		err = detachElements(v, depth)
 	case v.IsNil():
+	case v.Type() == reflect.TypeFor[[]byte](): // a snapshot is large, and Clone doesn't clear the memory first
+		v.SetBytes(slices.Clip(slices.Clone(v.Bytes())))
 	case kind == reflect.Slice:
 		c := reflect.MakeSlice(v.Type(), v.Len(), v.Len())
 		reflect.Copy(c, v)

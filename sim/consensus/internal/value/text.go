@@ -64,7 +64,7 @@ func text(v reflect.Value, level int) string {
 		}
 		return "{" + strings.Join(parts, " ") + "}"
 	case kind == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && utf8.Valid(v.Bytes()):
-		return strconv.Quote(Shorten(string(v.Bytes())))
+		return strconv.Quote(Shorten(string(v.Bytes()[:min(v.Len(), (runesShown+1)*utf8.UTFMax)])))
 	case kind == reflect.Slice, kind == reflect.Array:
 		for i := range min(v.Len(), elementsShown) {
 			parts = append(parts, text(v.Index(i), level+1))

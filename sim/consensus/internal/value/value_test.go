@@ -52,3 +52,26 @@ func TestText(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestChangesOfVariables(t *testing.T) {
+	type node struct {
+		timer int
+		next  map[int]int
+		log   []struct{ term int }
+		self  *node
+	}
+	n := &node{next: map[int]int{2: 1}, log: make([]struct{ term int }, 50)}
+	n.self = &node{}
+	n.self.self = n.self
+	look := func() map[string]string { return Variables(n, func(reflect.Value) (string, bool) { return "", false }) }
+	before := look()
+	n.timer++
+	if changes, counted := Changes(before, look()); len(changes) != 1 || !counted {
+		t.Errorf("got %q, %v; want one counted change", changes, counted)
+	}
+	n.next[2], n.log = 7, append(n.log, struct{ term int }{3})
+	want := []string{"log.length: 50 → 51", "log[50] = {term:3}", "next: {2:1} → {2:7}", "timer: 0 → 1"}
+	if changes, counted := Changes(before, look()); !reflect.DeepEqual(changes, want) || counted {
+		t.Errorf("got %q, %v; want %q", changes, counted, want)
+	}
+}

@@ -58,6 +58,9 @@ func (w *World) patience() int64 {
 	round := 2 * (distance + p.delayMin + p.delayMean + p.syncMean)
 	entries := min(int64(len(w.clients.requests)), 2000)
 	limit := 50*(p.electionMax()+round) + 2*entries*(p.heartbeatTicks*p.tick+round)
+	if p.snapshotBytesMax+p.commandBytesMax > 0 { // 2 KiB per heartbeat
+		limit += (p.snapshotBytesMax + int64(w.clients.bytes)) >> 11 * (p.heartbeatTicks*p.tick + round)
+	}
 	if p.disk != nil { // a member may have to write all commands, and to repeat that after an election
 		limit += 2 * diskmodel.New(p.disk, w.stream("patience", 0).Rand, 0).Sync(0, int64(w.clients.bytes)).Microseconds()
 	}
@@ -76,7 +79,7 @@ func (w *World) requireProgress(members []*member, phase string) {
 		missing = w.awaitService(members, w.now+limit)
 	}
 	if missing != "" {
-		w.fail(CheckLiveness, nil, "In the %s after %s, %s. Now %s.", duration(limit), phase, missing, describe(members))
+		w.aboutStall(w.laggard(members), w.now-limit).fail(CheckLiveness, nil, "In the %s after %s, %s. Now %s.", duration(limit), phase, missing, describe(members))
 		w.stopIfFailed()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
@@ -99,6 +100,9 @@ func commandText(c consensus.Command) string {
 	if c == consensus.NoOp {
 		return "a no-op"
 	}
+	if short := strings.TrimRight(string(c), padding); len(short) < len(c) {
+		return fmt.Sprintf("%q (%d bytes)", value.Shorten(short), len(c))
+	}
 	return strconv.Quote(value.Shorten(string(c)))
 }
 
@@ -154,12 +158,18 @@ func (w *World) failAgreement(p *process, index uint64, command consensus.Comman
 
 // restore checks and performs Host.Restore.
 func (w *World) restore(p *process, index uint64, state []byte) {
-	switch {
+	switch original := w.original(index, state); {
 	case index < p.applied:
 		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d after it had applied index %d, so its state machine went back in time.", p.id, index, p.applied)
-	case w.log.stateBytes > 0 && index <= w.log.last() && len(state) != len(w.log.state(index)):
-		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d with %d bytes, but the state at that index has %d bytes.", p.id, index, len(state), len(w.log.state(index)))
-	case index > w.log.last() || !bytes.Equal(state, w.log.state(index)):
+	case w.plan.snapshotBytes+w.plan.snapshotBytesMax > 0 && original != nil && len(state) != len(original):
+		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d with %d bytes, but the state at that index has %d bytes.", p.id, index, len(state), len(original))
+	case w.plan.snapshotBytesMax > 0 && original != nil && !bytes.Equal(state, original):
+		at := 0
+		for state[at] == original[at] {
+			at++
+		}
+		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d that differs from the state at that index at byte %d of %d.", p.id, index, at, len(state))
+	case index > 0 && original == nil || !bytes.Equal(state, original):
 		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d with the state %q, which is not the state at that index.", p.id, index, value.Shorten(string(state)))
 	default:
 		if p.applied, p.snapshotAt = index, index; p.method != MethodStart {

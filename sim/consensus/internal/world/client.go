@@ -83,6 +83,7 @@ func (w *World) submit(r *request) *request {
 	c := &w.clients
 	c.requests = append(c.requests, r)
 	r.identify(len(c.requests))
+	w.pad(r)
 	r.began, r.floor, r.random = w.now, w.log.key(r.key).floor, cmp.Or(r.random, c.random)
 	c.byCommand[r.command] = r
 	if c.bytes += len(r.command); len(c.requests) > requestsMax || c.bytes > requestBytesMax {

@@ -68,7 +68,7 @@ func (p *process) syncMicros() int64 {
 		took := d.model.Sync(duration(w.now), p.unsyncedBytes).Microseconds()
 		return max(least, took) + w.lateness(d.random)/w.script.WakeDivisor
 	}
-	took := least + d.random.Around(w.plan.syncMean)
+	took := least + d.random.Around(p.traits().syncMean)
 	if s := w.script.Sync; s != nil {
 		took = max(1, d.random.Between(s.Least, s.Least+s.Spread))
 	}

@@ -15,6 +15,10 @@
 //	client.go, load.go            requests, and their sources
 //	action.go, nemesis.go         faults, and their random choice
 //	crash.go                      power cuts at a sample of the writes
+//	variety.go                    each member's parameters; the sizes of commands and snapshots
+//	evidence.go, stall.go         the steps that explain a failure
+//	variables.go                  the changes of a Node's own variables
+//	recording.go, replay.go       the Nodes' calls, repeated alone or written as a Go test
 //	scenario.go, condition.go     a scenario's steps
 //	manual.go                     steps that choose each event
 //	origin.go, monitor.go         the start and the checks of an exhaustive search

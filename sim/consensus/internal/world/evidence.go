@@ -10,11 +10,13 @@ import (
 	"github.com/holdfast-db/holdfast/sim/consensus"
 )
 
-// subject is the entry, the election or the stale read that a failure is about. The failure's note in the film
+// subject is the entry, the election, the stale read or the stuck member that a failure is about. The failure's note in the film
 // highlights the subject, and its Reason lists the steps that concern the subject, one per line.
 type subject struct {
 	index, term uint64
 	read        *request // has missed the write at index
+	stuck       *member
+	since       int64 // the start of the wait for the stuck member
 }
 
 // about sets the subject of the failure that the caller reports next.
@@ -35,13 +37,13 @@ func (c *camera) addEvidence(requests []string) {
 		return
 	}
 	n := &c.Notes[i]
-	n.Highlights = append(requests, fmt.Sprintf("member %d", n.Node))
+	n.Highlights = append(requests, fmt.Sprintf("member %d", cmp.Or(c.subject.stuck.number(), n.Node)))
 	if c.subject.index != 0 {
 		n.Highlights = append(n.Highlights, fmt.Sprintf("entry %d", c.subject.index))
 	} else if leader := c.w.raft.leaders[c.subject.term]; leader != nil && leader.number() != n.Node {
 		n.Highlights = append(n.Highlights, fmt.Sprintf("member %d", leader.id))
 	}
-	if !c.w.hasViews {
+	if !c.w.hasViews && c.subject.stuck == nil {
 		return
 	}
 	var lines []string
@@ -64,6 +66,9 @@ type milestone struct {
 const backgroundMax = 3
 
 func (c *camera) milestones() (kept []milestone) {
+	if c.subject.stuck != nil {
+		return c.stall()
+	}
 	var all []milestone
 	witnesses := make([]witness, len(c.members))
 	for _, look := range c.Looks {

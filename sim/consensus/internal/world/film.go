@@ -67,7 +67,7 @@ func (c *camera) note(n sim.Note) {
 
 // frame records a message, and returns its number for lose, or 0. arrives is -1 if the message is lost.
 func (c *camera) frame(m *message, arrives int64) int {
-	if !c.rolls() {
+	if m.omitted || !c.rolls() {
 		return 0
 	}
 	c.Frames = append(c.Frames, sim.FilmedFrame{

@@ -67,14 +67,14 @@ func (t *tape) Uint64() uint64 {
 // invoke is Call.Invoke, and records the call if the run has tapes.
 func (p *process) invoke(c Call) bool {
 	if p.w.manual.tapes == nil {
-		return c.Invoke(p.node, p)
+		return c.Invoke(p.node, p.host())
 	}
 	t := p.w.manual.tapes[p.id-1]
 	if c.Method == MethodStart {
 		t.Inputs = Inputs{}
 	}
 	t.drawn, t.Calls = 0, append(t.Calls, c)
-	return t.dice.Invoke(c, p.node, p)
+	return t.dice.Invoke(c, p.node, p.host())
 }
 
 // track records a message in flight. It returns nil in a run without a manual part.

@@ -120,6 +120,9 @@ func (m *member) start() {
 	m.proc, m.view, m.entries = p, consensus.View{}, nil
 	p.limitCapacity()
 	w.tracef(m.number(), "starts with %d records", len(m.disk.records))
+	if w.plan.variedPercent > 0 {
+		w.tracef(m.number(), "has the parameters %+v", *m.traits())
+	}
 	p.call(Call{Method: MethodStart, Value: Boot{w.config(m.id), m.disk.records}})
 	if !w.manual.on {
 		p.startClock()
@@ -149,7 +152,7 @@ func (p *process) startClock() {
 		if !p.alive() {
 			return
 		}
-		due += w.plan.tick * 1_000_000 / (1_000_000 + p.fastPPM)
+		due += p.traits().tick * 1_000_000 / (1_000_000 + p.fastPPM)
 		w.after(max(0, due-w.now+w.lateness(p.clockRandom)), tick)
 		if p.frozen == 0 && !p.paused() {
 			p.call(Call{Method: MethodTick})
@@ -188,6 +191,7 @@ func (p *process) resume() {
 // call calls a method of the Node, and then checks the Node's view. All of a protocol's code runs here.
 func (p *process) call(c Call) (accepted bool) {
 	w, method, written := p.w, c.Method, p.written
+	w.recording.begin(p, c)
 	if w.Calls.Add(1) == w.setup.StopAtCall {
 		w.fail(CheckHang, p.member, "Member %d did not return from %s, or from the View after it. Look for an endless loop or a blocking operation.", p.id, method)
 		w.stopIfFailed()
@@ -199,10 +203,12 @@ func (p *process) call(c Call) (accepted bool) {
 		p.viewer, w.hasViews = p.node.(consensus.Viewer)
 	}
 	accepted = p.invoke(c)
+	p.noteVariables()
 	if p.viewer != nil {
 		p.method = "View"
 		p.observe(method == MethodStart)
 	}
+	w.recording.end(p, accepted)
 	w.calling.Store(nil)
 	w.Calls.Add(1)
 	if w.strayCall.Load() {
@@ -212,7 +218,7 @@ func (p *process) call(c Call) (accepted bool) {
 	w.stopIfFailed()
 	p.sampleWrites(written)
 	p.beginSync()
-	if every := uint64(w.plan.snapshotEntries); every != 0 && p.applied >= p.snapshotAt+every {
+	if every := uint64(p.traits().snapshotEntries); w.plan.snapshotEntries != 0 && p.applied >= p.snapshotAt+every {
 		p.takeSnapshot()
 	}
 	return accepted
@@ -228,5 +234,5 @@ func (p *process) takeSnapshot() {
 }
 
 func (p *process) snapshotCall() Call {
-	return Call{MethodSnapshot, p.applied, p.w.log.state(p.applied)}
+	return Call{MethodSnapshot, p.applied, p.w.state(p.member, p.applied)}
 }

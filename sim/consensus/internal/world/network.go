@@ -1,6 +1,9 @@
 package world
 
 import (
+	"io"
+
+	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
@@ -20,9 +23,9 @@ type network struct {
 
 // link is one direction between two members.
 type link struct {
-	random   random.Stream
-	distance int64
-	throttle capacity.Throttle
+	random              random.Stream
+	distance, delayMean int64
+	throttle            capacity.Throttle
 	// cuts counts the active faults that cut the link. uncuts counts the "uncut" actions, which void earlier cuts.
 	cuts, uncuts int
 	// slow is added to every message, and late to the next message.
@@ -38,13 +41,14 @@ type message struct {
 	body       any
 	sent, size int64
 	kind, text string // only with a trace or a film
+	omitted    bool   // from both, see inStorm
 }
 
 func (w *World) connect() {
 	for _, from := range w.members {
 		var row []link
 		for _, to := range w.members {
-			row = append(row, link{random: w.stream("link", 10*from.id+to.id), distance: w.script.RoundTrip(from.region, to.region) / 2})
+			row = append(row, link{random: w.stream("link", 10*from.id+to.id), distance: w.script.RoundTrip(from.region, to.region) / 2, delayMean: from.traits().delayMean})
 		}
 		w.net.links = append(w.net.links, row)
 	}
@@ -55,7 +59,7 @@ func (w *World) link(from, to *member) *link { return &w.net.links[from.id-1][to
 func (w *World) send(p *process, to *member, body any) {
 	m, digest := &message{from: p.member, to: to, body: body, sent: w.now}, value.DigestOf(body)
 	w.trace.Add(digest.Hash + uint64(to.id))
-	if w.tracing() || w.film != nil {
+	if m.omitted = w.inStorm(); !m.omitted && (w.tracing() || w.film != nil) {
 		m.kind, m.text = value.Kind(body), value.Text(body)
 		w.tracef(p.number(), "sends to n%d: %s", to.id, m.text)
 	}
@@ -120,7 +124,7 @@ func (w *World) strikes(l *link, ppm int64) bool { return !w.net.healed && l.ran
 
 // travel returns the delay of the link's next message, which a throttle holds for the given time.
 func (w *World) travel(l *link, held int64) int64 {
-	delay := w.plan.delayMin + l.random.Around(w.plan.delayMean) + l.distance + l.slow + l.late + max(held, l.cloggedUntil-w.now)
+	delay := w.plan.delayMin + l.random.Around(l.delayMean) + l.distance + l.slow + l.late + max(held, l.cloggedUntil-w.now)
 	if l.late = 0; l.distance+l.slow > 0 {
 		delay += w.lateness(l.random)
 	}
@@ -154,30 +158,44 @@ func (w *World) transmit(m *message, l *link, delay int64) {
 }
 
 func (w *World) traceLoss(m *message) {
-	if w.tracing() {
+	if w.tracing() && !m.omitted {
 		w.tracef(m.to.number(), "misses the %s from n%d", m.kind, m.from.id)
 	}
 }
 
 func (p *process) receive(m *message) {
 	p.whenRunning(func() {
-		if w := p.w; w.tracing() {
+		if w := p.w; w.tracing() && !m.omitted {
 			w.tracef(p.number(), "receives from n%d after %s: %s", m.from.id, duration(w.now-m.sent), m.text)
 		}
 		p.call(Call{MethodReceive, uint64(m.from.id), m.body})
 	})
 }
 
+const floodPeriod = 100 * millisecond
+
+func (w *World) stormEffects() int64 { return int64(1000 + 4*len(w.members)*len(w.clients.requests)) }
+
+// inStorm reports that the current period has too many messages to describe, because their text would take longer than
+// a grader allows. A plain trace that has a reader stays complete.
+func (w *World) inStorm() bool {
+	return (w.setup.Variables || w.setup.Trace == io.Discard) && w.net.effects > w.stormEffects() && w.now < w.net.effectsFrom+floodPeriod
+}
+
 // checkFlood stops a protocol whose messages or writes multiply, before they exhaust the memory.
 func (w *World) checkFlood(p *process, last any) {
-	const period, perMember = 100 * millisecond, 10_000
+	const period, perMember = floodPeriod, 10_000
 	n, members := &w.net, int64(len(w.members))
 	if w.now >= n.effectsFrom+period {
 		n.effects, n.effectsFrom = 0, w.now
 	}
+	if w.setup.Variables && n.effects == w.stormEffects() {
+		w.note(sim.Note{Kind: sim.NoteDecision, Node: p.number(), Text: "is in a storm of messages; up to 100ms of messages and changes are not shown or counted"})
+	}
 	limit := members * (perMember + 4*members*int64(len(w.clients.requests)))
+	limit += w.plan.snapshotBytesMax / 4 // for chunks
 	if n.effects++; n.effects > limit {
-		w.fail(CheckFlood, p.member, "The members produced more than %d messages and writes within %s; the last was of type %s, from member %d in %s. Look for a loop, or for messages that trigger each other without end.",
+		w.aboutStall(w.laggard(w.members), max(0, n.effectsFrom-period)).fail(CheckFlood, p.member, "The members produced more than %d messages and writes within %s; the last was of type %s, from member %d in %s. Look for a loop, or for messages that trigger each other without end.",
 			limit, duration(period), value.Kind(last), p.id, p.method)
 	}
 }

@@ -48,6 +48,7 @@ type plan struct {
 	delayMin, delayMean, dropPPM, dupPPM, slowPPM, slowMax       int64
 	syncMean, snapshotEntries, raftChecks                        int64
 	crashPercent, snapshotBytes                                  int64
+	variedPercent, snapshotBytesMax, commandBytesMax             int64
 	clients, keys, thinkMean, timeout, readPercent, eagerPercent int64
 	// electionsOnly is set by an explicit "Load.Clients 0": not even the faults and the closing phase send requests.
 	electionsOnly bool
@@ -76,12 +77,15 @@ func (p *plan) settings() []setting {
 		{"Host.SnapshotEntries", &p.snapshotEntries, 0, million},
 		{"Host.RaftChecks", &p.raftChecks, 0, 1},
 		{"Host.SnapshotBytes", &p.snapshotBytes, 0, 16 << 20},
+		{"Host.SnapshotBytesMax", &p.snapshotBytesMax, 0, 16 << 20},
+		{"Host.VariedPercent", &p.variedPercent, 0, 100},
 		{"Host.CrashPercent", &p.crashPercent, 0, 30},
 		{"Load.Clients", &p.clients, 0, 100},
 		{"Load.Keys", &p.keys, 1, million},
 		{"Load.ThinkMean", &p.thinkMean, 100, minute},
 		{"Load.Timeout", &p.timeout, 1, 10 * minute},
 		{"Load.ReadPercent", &p.readPercent, 0, 100},
+		{"Load.CommandBytesMax", &p.commandBytesMax, 0, 1 << 20},
 		{"Load.EagerPercent", &p.eagerPercent, 0, 100},
 	}
 }
@@ -200,9 +204,9 @@ func (p *plan) text(setup *Setup) string {
 	for _, name := range slices.Sorted(maps.Keys(p.params)) {
 		fmt.Fprintf(&b, ", %s%s=%d", ParamPrefix, name, p.params[name])
 	}
-	previous := ""
+	previous, rare := "", []*int64{&p.snapshotBytes, &p.crashPercent, &p.variedPercent, &p.snapshotBytesMax, &p.commandBytesMax}
 	for _, s := range p.settings() {
-		if *s.field == 0 && (s.field == &p.snapshotBytes || s.field == &p.crashPercent) { // rarely used
+		if *s.field == 0 && slices.Contains(rare, s.field) {
 			continue
 		}
 		if group, _, _ := strings.Cut(s.name, "."); group != previous {
@@ -219,11 +223,11 @@ func (p *plan) text(setup *Setup) string {
 
 // config returns a member's settings, in memory that the Node may keep and change.
 func (w *World) config(id int) consensus.Config {
-	p := &w.plan
+	p, t := &w.plan, &w.traits[id-1]
 	c := consensus.Config{
-		ID: consensus.ID(id), Tick: duration(p.tick), Params: maps.Clone(p.params),
-		ElectionTicks: int(p.electionTicks), ElectionSpreadTicks: int(p.spreadTicks), HeartbeatTicks: int(p.heartbeatTicks),
-		PreVote: !w.script.PreVoteOff, CheckQuorum: !w.script.CheckQuorumOff,
+		ID: consensus.ID(id), Tick: duration(t.tick), Params: maps.Clone(p.params),
+		ElectionTicks: int(t.electionTicks), ElectionSpreadTicks: int(t.spreadTicks), HeartbeatTicks: int(t.heartbeatTicks),
+		PreVote: t.preVote, CheckQuorum: t.checkQuorum,
 	}
 	for i := range p.nodes {
 		c.Members = append(c.Members, consensus.ID(i+1))

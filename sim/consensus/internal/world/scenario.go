@@ -186,7 +186,7 @@ func (w *World) playRequest(s *script.Step, do script.Request) {
 			return
 		}
 		if w.runUntil(min(deadline, w.now+retryPause), nil); w.now >= deadline {
-			w.failStep(s, "the put was not acknowledged within %s: %s", duration(stepTimeout), describe(w.members))
+			w.aboutStall(w.laggard(w.members), deadline-stepTimeout).failStep(s, "the put was not acknowledged within %s: %s", duration(stepTimeout), describe(w.members))
 		}
 	}
 }
@@ -209,6 +209,9 @@ func (w *World) playExpect(s *script.Step, e script.Expect) {
 		w.meter.TimeLimits++
 		return
 	default:
+		if e.Within > 2*repeatsMin*w.plan.heartbeatTicks*w.plan.tick { // a shorter wait checks a state, not progress
+			w.aboutStall(w.awaited(s), began)
+		}
 		w.failStep(s, "the condition does not hold after %s: %s", duration(w.now-began), c.found())
 	}
 	text, _, _ := strings.Cut(s.Text, " # ") // a comment may describe the failure, which did not happen

@@ -32,6 +32,9 @@ func (w *World) tracef(member uint8, format string, args ...any) {
 		who = "n" + strconv.Itoa(int(member))
 	}
 	t, line := &w.trace, fmt.Sprintf("%d.%06d %s %s", w.now/second, w.now%second, who, fmt.Sprintf(format, args...))
+	if w.setup.Calls != nil && w.calling.Load() != nil {
+		line += fmt.Sprintf(" [call %d]", w.recording.number)
+	}
 	t.unwritten = append(append(t.unwritten, line...), '\n')
 	t.recent = append(t.recent[max(0, len(t.recent)+1-recentLines):], line)
 }

@@ -101,6 +101,9 @@ func (w *World) validateStep(step *script.Step) error {
 		if w.script.Limits.Any() {
 			return errors.New("manual steps and searches don't model time; remove the settings bandwidth and cpu")
 		}
+		if w.plan.variedPercent > 0 {
+			return errors.New("manual steps and searches give all members the same timeouts; remove the setting Host.VariedPercent")
+		}
 		return w.validateMembers(do.SlowDisks...)
 	case script.Move:
 		return w.validateMove(do)

@@ -100,6 +100,12 @@ type Setup struct {
 	Disk     *diskmodel.Profile // if not nil, replaces the scenario's sync times
 	Do       []string
 	Trace    io.Writer
+	// Variables adds the changes of the Nodes' variables to the trace and the film.
+	Variables bool
+	// Calls, if not nil, receives a file that repeats the Nodes' calls without the simulator.
+	Calls io.Writer
+	// Compare records the beginning of the run for SharedState, and abandons the rest.
+	Compare bool
 
 	Film             bool
 	FilmFrom, FilmTo int64
@@ -124,6 +130,7 @@ type World struct {
 	setup  Setup
 	script *script.Script
 	plan   plan
+	traits []traits // by ID-1
 
 	now               int64
 	queue             schedule.Queue[func()]
@@ -154,6 +161,10 @@ type World struct {
 	count   sim.Counters
 	failure *sim.Failure
 
+	recording     *recording            // nil without Setup.Calls and Setup.Compare
+	variables     [10]map[string]string // by ID, after the member's last call
+	variableCalls int
+
 	// hasViews is set once a Node that implements consensus.Viewer has started.
 	hasViews bool
 }
@@ -171,6 +182,10 @@ func New(setup Setup) (*World, error) {
 	}
 	w.reactions, w.crashes.random = w.stream("reactions", 0), w.stream("crashes", 0)
 	w.log.stateBytes = int(w.plan.snapshotBytes)
+	for i := range max(w.plan.nodes, 1) {
+		w.traits = append(w.traits, w.drawTraits(i+1))
+	}
+	w.recording = newRecording(w)
 	return w, w.validate()
 }
 
@@ -229,6 +244,7 @@ func (w *World) Interrupted(details string) {
 func (w *World) Result() (sim.Result, int) {
 	w.stopMeter()
 	w.flushTrace()
+	w.recording.writeTest()
 	r := sim.Result{
 		Seed: w.setup.Scenario.Seed, Plan: w.plan.text(&w.setup), Hash: w.trace.Hash, Events: w.events, Virtual: w.now,
 		Count: w.counters(), Failure: w.failure, Script: w.actions, Film: w.film.finish(), Metrics: w.metrics,

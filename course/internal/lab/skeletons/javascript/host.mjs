@@ -1,6 +1,7 @@
 // Connects your Node to the simulator, as SPECIFICATION.md describes. You need not change this file.
 
 import {Console} from "node:console";
+import {createReadStream} from "node:fs";
 import process from "node:process";
 import {createInterface} from "node:readline";
 
@@ -125,6 +126,35 @@ function dump(value, seen) {
   return `${value.constructor?.name}(${parts})`;
 }
 
+const itemsShown = 10;
+
+/**
+ * Abbreviates a value for the trace. A long list keeps its length and its last items.
+ * @param {any} value
+ * @returns {unknown}
+ */
+function brief(value, depth = 4) {
+  if (typeof value === "string") return value.length > 40 ? `${value.slice(0, 16)}... (${value.length} long)` : value;
+  if (value === null || typeof value === "boolean" || Number.isFinite(value)) return value;
+  if (typeof value !== "object") return typeof value === "function" ? "function" : String(value);
+  if (value instanceof Host || "tick_us" in value && depth < 4) return undefined;
+  if (depth === 0) return "object";
+  if (ArrayBuffer.isView(value)) return {length: value.byteLength};
+  if (Array.isArray(value) || value instanceof Set) {
+    const all = [...value], items = all.slice(-itemsShown).map(item => brief(item, depth - 1)), omitted = all.length - items.length;
+    return omitted ? {length: all.length, ...Object.fromEntries(items.map((item, i) => [omitted + i, item]))} : items;
+  }
+  const fields = value instanceof Map ? [...value] : Object.entries(value);
+  if (fields.length > 2 * itemsShown && depth < 4) return {length: fields.length};
+  return Object.fromEntries(fields.map(([name, item]) => [name, brief(item, depth - 1)]));
+}
+
+/** Returns the argument that follows a flag, if the command line has that flag. @param {string} name */
+const flag = name => process.argv.includes(name) ? process.argv[process.argv.indexOf(name) + 1] : undefined;
+
+/** The file that holdfast lab trace --calls has saved, and the number of the call before which a debugger stops. */
+const replay = flag("--replay"), stop = Number(flag("--break"));
+
 /** @type {Record<string, string[]>} */
 const argumentsOf = {
   tick: [], receive: ["from", "message"], propose: ["command"], synced: ["write"], campaign: [], snapshot: ["index", "state"], read: ["id"],
@@ -140,6 +170,8 @@ const argumentsOf = {
  */
 function perform(request, members, Node) {
   const {call} = request;
+  // eslint-disable-next-line no-debugger
+  if (request.seq === stop) debugger; // step into the call of the node below
   if (call === "start") {
     const host = Object.assign(new Host(), {random: request.random});
     const node = new Node(host, request.config, request.records);
@@ -151,6 +183,7 @@ function perform(request, members, Node) {
     return "";
   }
   const {host, node} = members.get(request.node);
+  if (call === "variables") return `,"dump":${JSON.stringify(brief(node))}`;
   if (call === "dump") {
     try {
       return `,"dump":${JSON.stringify(dump(node, new Map()))}`;
@@ -172,9 +205,9 @@ function perform(request, members, Node) {
  */
 export function serve(Node, options = {}) {
   globalThis.console = new Console(process.stderr); // console.log writes to the trace
-  const features = ["view", "dump", ...["campaign", "snapshot", "read"].filter(feature => feature in Node.prototype)];
+  const features = ["view", "dump", "variables", ...["campaign", "snapshot", "read"].filter(feature => feature in Node.prototype)];
   const members = new Map();
-  createInterface({input: process.stdin}).on("line", (/** @type {string} */ line) => {
+  createInterface({input: replay ? createReadStream(replay) : process.stdin}).on("line", (/** @type {string} */ line) => {
     const request = JSON.parse(line);
     const reply = request.call === "hello"
       ? JSON.stringify({seq: request.seq, name: "my-raft", features, ...options})

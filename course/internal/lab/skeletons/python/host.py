@@ -1,9 +1,11 @@
 """Connects your Node to the simulator, as SPECIFICATION.md describes. You need not change this file."""
 
+import argparse
 import collections
 import enum
 import functools
 import json
+import signal
 import sys
 
 _encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
@@ -101,6 +103,36 @@ def _dump(value, seen):
     return f"{kind.__name__}({','.join(parts)})"
 
 
+_ITEMS_SHOWN = 10
+
+
+def _brief(value: object, depth: int = 4) -> object:
+    """Abbreviates a value for the trace. A long list keeps its length and its last items."""
+    if isinstance(value, enum.Enum):
+        return value.name
+    if value is None or isinstance(value, int):
+        return value
+    if isinstance(value, (str, bytes, bytearray)) and len(value) > 40:
+        return f"{value[:16]!s}... ({len(value)} long)"
+    if isinstance(value, (str, bytes, bytearray, float)):
+        return str(value)
+    if depth == 0 or callable(value):
+        return type(value).__name__
+    if isinstance(value, dict):
+        if len(value) > 2 * _ITEMS_SHOWN:
+            return {"length": len(value)}
+        return {str(key): _brief(item, depth - 1) for key, item in value.items()}
+    if isinstance(value, (list, tuple, set, frozenset, collections.deque)):
+        items = [_brief(item, depth - 1) for item in list(value)[-_ITEMS_SHOWN:]]
+        omitted = len(value) - len(items)
+        return {"length": len(value), **dict(enumerate(items, omitted))} if omitted else items
+    # Class attributes are included, because a student may take them for the object's own.
+    shared = {name: item for name, item in vars(type(value)).items() if isinstance(item, (list, dict, set)) and name[:2] != "__"}
+    slots = {name: getattr(value, name, None) for name in getattr(value, "__slots__", ())}
+    return {name: _brief(item, depth - 1) for name, item in {**shared, **slots, **getattr(value, "__dict__", {})}.items()
+            if not isinstance(item, Host) and not (isinstance(item, dict) and "tick_us" in item)}
+
+
 _ARGUMENTS = {
     "tick": (),
     "receive": ("from", "message"),
@@ -112,7 +144,7 @@ _ARGUMENTS = {
 }
 
 
-def _perform(request, members, node_class):
+def _perform(request, members, node_class, stop):
     """Performs a call, and returns the fields of its reply after "seq"."""
     call, member = request["call"], request["node"]
     if call == "discard":
@@ -121,12 +153,16 @@ def _perform(request, members, node_class):
     if call == "start":
         members[member] = Host(), None
     host, node = members[member]
+    if call == "variables":
+        return ',"dump":' + _encode(_brief(node))
     if call == "dump":
         try:
             return ',"dump":' + _encode(_dump(node, {}))
         except (_Opaque, RecursionError):
             return ""
     host.random, fields = request["random"], ""
+    if request["seq"] == stop:
+        breakpoint()  # step into the call of the node below
     if call == "start":
         node = node_class(host, request["config"], request["records"])
         members[member] = host, node
@@ -145,14 +181,20 @@ def _perform(request, members, node_class):
 
 def serve(node_class, name="my-raft", **options):
     """Replies to the simulator's calls until stdin ends. options are further fields of the reply to "hello"."""
+    parser = argparse.ArgumentParser(allow_abbrev=False)
+    parser.add_argument("--replay", type=argparse.FileType("rb"), metavar="FILE", help="read the calls that holdfast lab trace --calls has saved")
+    parser.add_argument("--break", type=int, dest="stop", metavar="CALL", help="enter the debugger before the call with this number")
+    arguments, _ = parser.parse_known_args()
+    # The simulator interrupts a call that hangs, and shows the traceback.
+    signal.signal(getattr(signal, "SIGBREAK", signal.SIGINT), signal.default_int_handler)
     replies, sys.stdout = sys.stdout.buffer, sys.stderr  # print writes to the trace
-    features = ["view", "dump"] + [f for f in ("campaign", "snapshot", "read") if hasattr(node_class, f)]
+    features = ["view", "dump", "variables"] + [f for f in ("campaign", "snapshot", "read") if hasattr(node_class, f)]
     decode, members = json.JSONDecoder().raw_decode, {}
-    for line in sys.stdin.buffer:
+    for line in arguments.replay or sys.stdin.buffer:
         request, _ = decode(line.decode())
         if request["call"] == "hello":
             reply = _encode({"seq": request["seq"], "name": name, "features": features, **options})
         else:
-            reply = f'{{"seq":{request["seq"]}{_perform(request, members, node_class)}}}'
+            reply = f'{{"seq":{request["seq"]}{_perform(request, members, node_class, arguments.stop)}}}'
         replies.write(reply.encode() + b"\n")
         replies.flush()
