@@ -1,3 +1,5 @@
+//go:build !js
+
 package explore
 
 import "net/http"
