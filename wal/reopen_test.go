@@ -263,7 +263,7 @@ func (c *caller) checkSnapshot(t *rapid.T, got raft.SnapshotMeta) {
 		t.Fatalf("snapshot %v has the configuration of %v, and the log has %v", got.Last, got.Config.At, last)
 	}
 	if got.Config.At == config.At && len(got.Config.Config.Members) > 0 {
-		return // a program without configuration entries may change its members in this way
+		return // the log trusts a configuration that names the current entry; see TestCompactKeepsFoundingMembers
 	}
 	for _, m := range config.Config.Members {
 		if _, ok := got.Config.Config.Find(m.ID); !ok {
