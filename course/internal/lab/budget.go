@@ -40,7 +40,9 @@ func (b *Build) run(ctx context.Context, c Check) (Result, error) {
 	b.memory.RLock()
 	r, err := b.attempt(runlimit.WithBudget(ctx, budget), c)
 	b.memory.RUnlock()
-	if ctx.Err() == nil && budget.OutOfMemory.Load() {
+	// Close to its share, a check in Go may spend its CPU time on garbage collection instead of exceeding the share.
+	cramped := r.Verdict == Limit && b.program == nil && b.workers() > 1
+	if ctx.Err() == nil && (cramped || budget.OutOfMemory.Load()) {
 		b.memory.Lock()
 		defer b.memory.Unlock()
 		b.freeMemory()

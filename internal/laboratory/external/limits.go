@@ -76,7 +76,8 @@ func (p *process) watch(child *os.Process, stack syscall.Signal) {
 // instead of reading the clock, so the time for which the whole machine stalls doesn't count.
 func (p *process) awaitLimit(g *gauge) error {
 	var last *wait
-	var waited, computed time.Duration // in the current exchange
+	var computed time.Duration       // in the current exchange
+	var waited, recent time.Duration // the elapsed time and the CPU time of the exchange's latest period
 	for ; p.killed.Err() == nil; time.Sleep(pollEvery) {
 		if p.unreadStderr() > 2*stderrBytesMax { // takeStderr may be emptying the file
 			return errLongStderr
@@ -86,16 +87,18 @@ func (p *process) awaitLimit(g *gauge) error {
 			continue
 		}
 		cpu, budget := g.update(), runlimit.BudgetOf(w.ctx)
-		if waited, computed = waited+pollEvery, computed+cpu; w != last {
-			last, waited, computed = w, 0, 0
+		if waited, recent, computed = waited+pollEvery, recent+cpu, computed+cpu; w != last {
+			last, waited, recent, computed = w, 0, 0, 0
 		}
 		switch {
 		case w.ctx.Err() != nil:
 			p.kill(errCanceled)
 		case budget != nil && !budget.Charge(cpu, g.RSSBytes+ownHeap()):
 			return errBudget
-		case computed > w.limit, waited > w.limit && computed < waited/blockedShare:
+		case computed > w.limit, waited > w.limit && recent < waited/blockedShare:
 			return errHung
+		case waited > w.limit:
+			waited, recent = 0, 0
 		}
 	}
 	return nil
