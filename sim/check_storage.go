@@ -164,7 +164,13 @@ func (ck *nodeChecker) superHeld() uint64 {
 	if !n.tears || n.damage.present {
 		return 0
 	}
-	return superVersion(n.fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true}))
+	durable := n.fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true})
+	if ck.superUnread {
+		// A process that can't read a version's only copy may overwrite that version. No process has relied on a version
+		// without a second copy, so only the second copies count.
+		_ = durable.Zero(path.Join(dataDir, "super"), 0, 2*4096) // without the file, the version is 0
+	}
+	return superVersion(durable)
 }
 
 // checkSuper checks that the WAL's superblock (its metadata file) has survived a power loss: the version on

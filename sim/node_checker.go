@@ -39,6 +39,8 @@ type nodeChecker struct {
 	joinerReady [maxMembers + 1]int64
 	joinersSeen int64
 
+	superUnread bool // the last process has failed to read a block of the superblock file
+
 	// Requests and the state machine.
 	ticks [3]int64 // tick events that each actor has received; a delayed group counts once
 	// commonTicks advances only while both the core and the apply actor run. ticked marks the actors with a tick since then.
