@@ -64,6 +64,18 @@ func TestStoreWorkspaces(t *testing.T) {
 	}
 }
 
+func TestMisnamedStoreOrOtherSolution(t *testing.T) {
+	for name, l := range map[string]*Lab{"lab_store (1).go": Store, "solution.go": Raft, "lab_" + Labs[1].Name + ".go.txt": Labs[1]} {
+		dir := t.TempDir()
+		if err := create(filepath.Join(dir, l.Package, name), nil); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Open(dir); err == nil || !strings.Contains(err.Error(), l.File()) {
+			t.Errorf("%s: got %v, want an error that names %s", name, err, l.File())
+		}
+	}
+}
+
 func TestBinaryHasNoStoreSolution(t *testing.T) {
 	for _, files := range []fs.FS{holdfast.Sources(), texts} {
 		err := fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {

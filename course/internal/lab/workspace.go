@@ -178,5 +178,11 @@ func notWorkspace(name string) error {
 			}
 		}
 	}
+	for _, l := range All { // a lab with stages has a package of its own
+		similar, _ := fs.Glob(os.DirFS(name), strings.TrimSuffix(l.File(), ".go")+"*")
+		if own, _ := fs.Glob(os.DirFS(name), l.Package+"/*.go"); similar != nil || own != nil && l.Stages != nil {
+			return fmt.Errorf("%s is not a lab workspace: it has no file %s; give the solution's file exactly that name", name, l.File())
+		}
+	}
 	return fmt.Errorf("%s is not a lab workspace: it has no file PACKAGE/lab_NAME.go, such as %s, and no %s; %s", name, Labs[0].File(), external.ManifestFile, action)
 }

@@ -192,8 +192,13 @@ func (a answer) describe(s *state, key string) string {
 		return "no value"
 	}
 	for ; s != nil; s = s.parent {
-		if slices.ContainsFunc(s.write, func(c change) bool { return c.key == key && !c.deletes && bytes.Equal(c.value, a.value) }) {
-			return fmt.Sprintf("a value from write %d", s.revision)
+		replaced := ""
+		for _, c := range slices.Backward(s.write) {
+			if c.key == key && !c.deletes && bytes.Equal(c.value, a.value) {
+				return fmt.Sprintf("a value from write %d%s", s.revision, replaced)
+			} else if c.key == key {
+				replaced = " that a later change in the same write replaced"
+			}
 		}
 	}
 	return fmt.Sprintf("a value of %s that the key never had", count(len(a.value), "byte"))

@@ -3,6 +3,8 @@ package store
 import (
 	"fmt"
 	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
 // This file has the checks whose scripts no workload describes.
@@ -70,11 +72,80 @@ func largeGroups(c *checker) {
 	for i := range len(many) * itemsMax {
 		many[i/itemsMax] = append(many[i/itemsMax], c.put(fmt.Sprint("k", i%itemsMax), 2))
 	}
-	for _, s := range []step{c.anyCommit(workload{keys: 100, size: 1 << 20, group: 5, uniform: true}), c.commit(many...)} {
+	largest := c.anyCommit(workload{keys: 100, size: groupBytesMax/5 - len("k000"), group: 5, uniform: true})
+	for _, s := range []step{largest, c.commit(many...)} {
 		c.newWorld().play(c.restart(kill), s, c.restart(loseAll))
 	}
+	largest.stopAt = atFirstSync // before a checkpoint can replace the record
+	c.newWorld().play(c.restart(kill), largest, c.restart(kill))
 	for _, l := range []workload{{commits: 2, keys: 40, size: 8, group: itemsMax, uniform: true}, {commits: 3, keys: 9, size: 12_000, group: 12, uniform: true}} {
 		crashes(c, c.script(l), l, checkWork/3)
+	}
+}
+
+// afterFailure returns the world after a point's step, in which the point's operation has failed.
+func (c *checker) afterFailure(p *point) *world {
+	w, script := c.newWorld(), p.world.past.script()
+	last := &script[len(script)-1]
+	last.stopAt, last.failAt = 0, p.operation
+	w.play(script...)
+	return w
+}
+
+// failedRecoveries leaves changes only in the page cache: those of the first Open, of a Commit, and of a checkpoint.
+func failedRecoveries(c *checker) {
+	w := c.newWorld()
+	w.play(c.restart(kill), c.commit(write{c.put("a", 3*blockBytes)}))
+	c.untilCheckpoint(w, workload{})
+	script := w.past.script()
+	script = script[:max(0, len(script)-2)] // ends with the Commit and the Compact of the checkpoint
+	wanted := func(p *point) bool {
+		return (p.kind == disk.OpSync || p.kind == disk.OpSyncDir) && (p.step < 2 || p.step >= len(script)-2)
+	}
+	c.try(c.survey(script), checkWork/6, wanted, func(p *point) {
+		if c.failOpen(p.world); p.kind == disk.OpSync {
+			c.failOpen(c.afterFailure(p))
+		}
+	})
+}
+
+// failOpen kills the process, and makes each operation of the next Open fail in turn. If Open succeeds nevertheless, the
+// state that it shows and a further write must survive a power cut.
+func (c *checker) failOpen(from *world) {
+	open := c.restart(kill)
+	for _, p := range from.fork().points(open) {
+		w := from.fork()
+		open.failAt = p.operation
+		if w.play(open); w.engine != nil {
+			shown := w.fork()
+			w.play(c.commit(write{c.put("b", 8)}))
+			shown.play(c.restart(loseAll)) // after the write, because a program has one engine at a time
+		}
+		w.play(c.restart(loseAll))
+	}
+}
+
+// largeFaults makes the syncs of the largest value fail. It then damages a second such value, which is more likely to
+// stay in a log, because the first value has enlarged the checkpoint.
+func largeFaults(c *checker) {
+	large := func() step { return c.commit(write{c.put("a", valueBytesMax)}) }
+	points := c.survey([]step{c.restart(kill), large()})
+	c.try(points, checkWork/10, func(p *point) bool { return p.step == 1 && p.kind == disk.OpSync }, func(p *point) {
+		c.afterFailure(p).play(c.restart(kill), c.restart(loseAll))
+	})
+	w := points[len(points)-1].world
+	w.play(c.restart(kill))
+	var sectors []sector
+	w.perform(large(), func(op disk.Op) {
+		for at := op.Offset &^ (SectorBytes - 1); op.Kind == disk.OpWrite && at < op.Offset+op.Size; at += SectorBytes {
+			sectors = append(sectors, sector{op.Name, at})
+		}
+	})
+	if w.play(c.commit(write{c.put("b", 8)})); len(sectors) == 0 {
+		return
+	}
+	for _, s := range []sector{sectors[0], pick(c.dice, sectors...), sectors[len(sectors)-1]} {
+		w.fork().play(step{kind: damage, seed: c.dice.Uint64(), harm: &harm{sector: s, kind: garbled}}, c.restart(kill))
 	}
 }
 

@@ -125,6 +125,11 @@ func (s search) each(loads ...workload) func(*checker) {
 	}
 }
 
+// halved returns the search with half of its budget.
+func (s search) halved() search {
+	return func(c *checker, script []step, l workload, work int64) { s(c, script, l, work/2) }
+}
+
 // crashes ends the process at the points of a script.
 func crashes(c *checker, script []step, l workload, work int64) {
 	// A power cut before a sync can have every outcome of a power cut since the previous sync.

@@ -98,6 +98,13 @@ func TestStateOutsideTheDisk(t *testing.T) {
 	}
 }
 
+func TestFailedOpenIsTheLastRow(t *testing.T) {
+	o := perform(t, "restarts", func(vfs.FS, uint64) (engine.Engine, error) { return nil, errors.New("no log") })
+	if !strings.Contains(o.text(), "Open fails: no log\nunsafe") {
+		t.Error(o.text())
+	}
+}
+
 func TestEndlessRetry(t *testing.T) {
 	o := perform(t, "restarts", func(disk vfs.FS, _ uint64) (engine.Engine, error) {
 		for disk.Remove("absent") != nil {

@@ -13,7 +13,8 @@ import (
 const (
 	keyBytesMax   = 1024
 	valueBytesMax = 1<<20 + 1<<16
-	itemsMax      = 1100 // changes of a write, and writes of a group
+	groupBytesMax = 5 << 20 // keys and values
+	itemsMax      = 1100    // changes of a write, and writes of a group
 )
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }

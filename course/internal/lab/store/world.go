@@ -193,10 +193,10 @@ func (w *world) succeeded(call string, err error) bool {
 
 // returned is succeeded for a call that the trace shows.
 func (w *world) returned(call string, err error) bool {
-	if !w.succeeded(call, err) {
+	if err != nil {
 		w.record(&event{row: RowResult, text: call + " fails: " + brief(err.Error())})
 	}
-	return err == nil
+	return w.succeeded(call, err)
 }
 
 func (w *world) restart(s step) {
