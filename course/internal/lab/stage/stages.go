@@ -96,6 +96,7 @@ var Stages = []Stage{
 	{"persistence", slices.Concat(
 		persistenceScripts,
 		[]Check{
+			script("long-replay", 1),
 			family("quiet-crashes", "Like `quiet-network`, with restarts and slow disks.", withDisk, (*author).stalls),
 			sizes("sizes-crashes", "Like `sizes-writes`, and the majority has a slow disk and restarts.", withDisk),
 			backlogs("backlog-crashes", "Long series of unsynced writes, records or restarts. All members then lose power.", withDisk,
@@ -113,6 +114,7 @@ var Stages = []Stage{
 		snapshotScripts,
 		[]Check{script("repeated-snapshot", 100)}, // the snapshot must be the last of the repeated messages
 		[]Check{
+			script("torn-snapshot", 150), // the power must fail at one particular write
 			family("quiet-snapshots", "Like `quiet-crashes`, with snapshots.", withSnapshots, (*author).stalls),
 			sizes("sizes-snapshots", "Like `sizes-crashes`, with snapshots.", withSnapshots),
 			backlogs("backlog-snapshots", "Backlogs with many snapshots, with long logs after a snapshot, and with a large snapshot.", withSnapshots,
