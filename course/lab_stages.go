@@ -193,7 +193,7 @@ if the run fails.
 --calls saves the calls of that run, so that a debugger can repeat them without the simulator.
 The trace then shows the number of each call. For Go, the file is a test: name it
 DIR/myraft/replay_test.go, and debug TestReplay. For another language, the file has the
-program's input lines: pass it on stdin, or to a skeleton with --replay FILE [--break CALL].
+program's input lines: pass it on stdin, or run python3 raft.py --replay FILE [--break CALL].
 
 In the lab "store", print the calls and disk operations of the check's shortest failure, and
 the last 200 lines that your code printed.`

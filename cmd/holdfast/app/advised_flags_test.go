@@ -19,7 +19,7 @@ import (
 
 var (
 	// advisedWord matches a program with the words after it, the -- before flags of serve, a flag, or the end of a clause.
-	advisedWord = regexp.MustCompile(`\b(holdfast|etcdctl|etcdutl|systemctl|journalctl|git|python3)((?: -?[a-z][a-z-]*)+)| --\B|(?:^|[^\w-])--([a-z][a-z0-9-]*[a-z0-9])([-%]?)|\\\n|[;,.:] |["\x60()\n]`)
+	advisedWord = regexp.MustCompile(`\b(holdfast|etcdctl|etcdutl|systemctl|journalctl|git|python3|node)((?: -?[a-z][a-z-]*)+)| --\B|(?:^|[^\w-])--([a-z][a-z0-9-]*[a-z0-9])([-%]?)|\\\n|[;,.:] |["\x60()\n]`)
 	// messagesOf lists the commands that print a file's messages. Each must accept the flags named there.
 	messagesOf = map[string][]string{
 		"server/interchange/digest.go": {"import", "restore"},
@@ -39,9 +39,10 @@ func TestAdvisedFlagsExist(t *testing.T) {
 		"internal/laboratory", "internal/cli", "internal/base/pki", "server", "wal", "snapshot", "transport")
 	for file, texts := range stringLiterals(t, sources...) {
 		for _, text := range texts {
-			if strings.HasPrefix(text, `{"build":`) { // a lab's protocol.json has a compiler's flags
+			if strings.HasPrefix(text, `{"build":`) || strings.HasPrefix(text, "NODE_OPTIONS=") { // the flags of a lab's compiler or runtime
 				continue
 			}
+			text = strings.ReplaceAll(text, "var(--", "var(") // a style sheet's variable is no flag
 			program, commands := "", messagesOf[file]
 			for _, m := range advisedWord.FindAllStringSubmatch(text, -1) {
 				switch flag := m[3]; {
