@@ -42,7 +42,6 @@ func TestAdvisedFlagsExist(t *testing.T) {
 			if strings.HasPrefix(text, `{"build":`) || strings.HasPrefix(text, "NODE_OPTIONS=") { // the flags of a lab's compiler or runtime
 				continue
 			}
-			text = strings.ReplaceAll(text, "var(--", "var(") // a style sheet's variable is no flag
 			program, commands := "", messagesOf[file]
 			for _, m := range advisedWord.FindAllStringSubmatch(text, -1) {
 				switch flag := m[3]; {

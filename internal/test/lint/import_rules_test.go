@@ -338,7 +338,7 @@ var rules = map[string]rule{
 		"is copied into a student's workspace"},
 	"course/internal/lab/store": {[]string{"course/engine", "raft", "vfs", "wal", "internal/disk", "internal/disk/diskmodel"},
 		"sees a student's engine only through its interface and its disk, and measures the production WAL beside that engine"},
-	"course/internal/lab/picture": {[]string{"course/internal/lab/store", "internal/web/look", "internal/web/page"},
+	"course/internal/lab/picture": {[]string{"course/internal/lab/store", "internal/web/page"},
 		"keeps the drawing code out of the runner"},
 	"course/internal/lab/unit": {[]string{"mvcc", "raft", "vfs", "wal"},
 		"drives a student's code through its public API"},

@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
-	"github.com/holdfast-db/holdfast/internal/web/look"
 	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
@@ -41,19 +40,33 @@ const (
 	letterWidth              = 7.3
 )
 
+// style has plain colors, because converters don't support CSS variables.
 const style = `
-svg { background: var(--back); }
-text { font: 12px ui-monospace, monospace; fill: var(--ink); }
+text { font: 12px ui-monospace, monospace; fill: #1d1f23; }
 .call, .fault, .title { font-weight: bold; }
-.gap, .dim { fill: var(--dim); }
-.fault, .bad { fill: var(--bad); }
-.band { fill: var(--bad); opacity: .12; }
-.lane { fill: var(--line); }
-.synced { fill: var(--good); }
-.kept { fill: var(--accent); }
-.lost { fill: var(--back); stroke: var(--bad); stroke-dasharray: 3 2; }
-.cached { fill: var(--back); stroke: var(--dim); }
+.gap, .dim { fill: #5d6068; }
+.fault, .bad, .band { fill: #b3261e; }
+.band { opacity: .12; }
+.lane { fill: #d9d7d0; }
+.synced { fill: #1b7340; }
+.kept { fill: #0b5cad; }
+.back, .lost, .cached { fill: #fbfaf7; }
+.lost { stroke: #b3261e; stroke-dasharray: 3 2; }
+.cached { stroke: #5d6068; }
+@media (prefers-color-scheme: dark) {
+text { fill: #e8e8e6; }
+.gap, .dim { fill: #a3a7b0; }
+.fault, .bad, .band { fill: #ff8a80; }
+.lane { fill: #3a3e47; }
+.synced { fill: #6fcf97; }
+.kept { fill: #7db8f5; }
+.back, .lost, .cached { fill: #16181c; }
+.lost { stroke: #ff8a80; }
+.cached { stroke: #a3a7b0; }
+}
 `
+
+const background = `<rect class="back" width="100%" height="100%"/>`
 
 type canvas struct {
 	bytes.Buffer
@@ -92,8 +105,8 @@ func Sequence(title string, rows []store.Row) []byte {
 		c.box(float64(margin+i*170), 14, 14, key[0])
 		c.text(margin+i*170+20, 200, "dim", key[1])
 	}
-	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d"><title>%s</title><style>%s</style>%s</svg>`+"\n",
-		width, c.y+rowHeight+margin, html.EscapeString(title), html.EscapeString(look.CSS+style), c.Bytes())
+	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d"><title>%s</title><style>%s</style>%s%s</svg>`+"\n",
+		width, c.y+rowHeight+margin, html.EscapeString(title), style, background, c.Bytes())
 }
 
 func (c *canvas) heading(title string) {
