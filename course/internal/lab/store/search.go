@@ -199,7 +199,7 @@ func (c *checker) anyWorld(points []*point) *world {
 	return pick(c.dice, worlds...)
 }
 
-// aftermath restarts a world, and goes on, because many mistakes of a recovery show only after more writes and crashes.
+// aftermath restarts a world and continues the run, because many recovery bugs appear only after more writes and crashes.
 // Chance alone would rarely hit a short window in those steps, so aftermath also cuts the power at each sync that finds an
 // unfamiliar combination of unsynced changes.
 func (c *checker) aftermath(w *world, how ending, l workload) {
