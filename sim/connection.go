@@ -53,7 +53,7 @@ func (n *Node) dial(peer *Node) {
 	}
 }
 
-// handshake returns only the peer's refusal: the dialler's own is no verdict on the dialler.
+// handshake exchanges Hellos with peer. Either side may refuse, but refusal is non-nil only if peer refused n.
 func (n *Node) handshake(peer *Node) (accepted bool, refusal *transport.Refusal) {
 	n.checker.met(peer)
 	peer.checker.met(n)

@@ -51,7 +51,7 @@ func (w *World) followBranches(s *Scenario) {
 
 func (w *World) followToBranch(s *Scenario) {
 	defer func() {
-		if w.scenario.branch == nil { // runToBranch has panicked; any other panic passes with its stack
+		if w.scenario.branch == nil { // runToBranch cleared branch and panicked; don't recover any other panic
 			_ = recover().(branched)
 		}
 	}()

@@ -37,7 +37,7 @@ type Option struct {
 	Help  string
 	// Deprecated replaces the warning that the option would give.
 	Deprecated string
-	// Default is what the help shows if the value itself doesn't say it.
+	// Default, if set, is shown in the help instead of the option's initial value.
 	Default string
 	// Secret values are not shown.
 	Secret bool

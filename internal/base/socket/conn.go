@@ -142,7 +142,7 @@ func (c *Conn) WriteNowThrough(layer io.Writer, b []byte) (written int, held boo
 // named gives an error of a read or a write the form that it has in net.
 func (c *Conn) named(name string, err error) error {
 	if err == nil {
-		return nil // before there is a variable that needs memory
+		return nil // return before errno is declared: errors.As makes errno escape to the heap
 	}
 	var errno syscall.Errno
 	switch op, ok := err.(*net.OpError); {

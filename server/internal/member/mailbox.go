@@ -26,7 +26,7 @@ type mailbox struct {
 	events    []replica.Event
 	requests  []*replica.Request
 	scheduled bool // some goroutine is responsible for draining the mailbox
-	ownerOnly bool // a queued event may be slow, so only the actor's own goroutine may take it
+	ownerOnly bool // put queued an event that may be slow to process, so only the owner may drain the mailbox
 	sleeping  bool // the actor may not run at the next tick, so an event of addLazy can't wait
 	closed    bool
 	wake      chan struct{}
