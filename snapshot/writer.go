@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/vfs"
 )
@@ -74,7 +72,7 @@ type Benches struct{ idle []*workspace }
 // workspace is a Writer's compressor and buffers. Workspaces are pooled, because creating a compressor costs
 // more than writing a small snapshot. A snapshot's bytes don't depend on the workspace's earlier use.
 type workspace struct {
-	encoder *zstd.Encoder
+	compressor
 	raw     []byte // length-prefixed records of the current section
 	scratch []byte
 	out     []byte // a block: header and frame
@@ -84,11 +82,11 @@ type workspace struct {
 func (s *Benches) get() *workspace {
 	last := len(s.idle) - 1
 	if last < 0 {
-		return &workspace{encoder: newEncoder()}
+		return &workspace{compressor: compressor{encoder: newEncoder()}}
 	}
 	b := s.idle[last]
 	s.idle = s.idle[:last]
-	b.raw = b.raw[:0]
+	b.raw, b.samples = b.raw[:0], 0
 	return b
 }
 
@@ -236,7 +234,7 @@ func (w *Writer) writeBlock() error {
 		w.next = w.writeFooter
 		return nil
 	}
-	w.out = w.encoder.EncodeAll(w.raw[w.consumed:w.consumed+n], grow(w.out, blockHeaderBytes))
+	w.out = w.appendFrame(grow(w.out, blockHeaderBytes), w.raw[w.consumed:w.consumed+n])
 	frame := w.out[blockHeaderBytes:]
 	w.consumed += n
 	h := blockHeader{

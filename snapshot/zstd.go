@@ -1,10 +1,58 @@
 package snapshot
 
 import (
+	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 )
+
+// A failed attempt to compress a block costs about as much CPU time as writing the block. Compressed or encrypted values
+// tend to fill many consecutive blocks, so up to samplesMax blocks after such an attempt are judged by a sample.
+const (
+	samplesMax  = 15
+	sampleBytes = 8 << 10
+)
+
+// compressor encodes the blocks of one snapshot as zstd frames.
+type compressor struct {
+	encoder *zstd.Encoder
+	samples int // number of blocks that may still be judged by a sample
+}
+
+// appendFrame appends the frame of the next block to out.
+func (c *compressor) appendFrame(out, block []byte) []byte {
+	start, full := len(out), len(block) == BlockBytes
+	if full && c.samples > 0 {
+		c.samples--
+		if out = c.encoder.EncodeAll(block[BlockBytes-sampleBytes:], out); len(out)-start >= sampleBytes {
+			return appendRawFrame(out[:start], block)
+		}
+	}
+	out, c.samples = c.encoder.EncodeAll(block, out[:start]), 0
+	if len(out)-start >= BlockBytes {
+		c.samples = samplesMax
+	}
+	return out
+}
+
+// appendRawFrame appends a frame that contains data, which must not be empty, without compression (RFC 8878 §3.1.1):
+//
+//	magic u32 | descriptor u8 | content size u32 | (size<<3 + last flag) u24 | up to 64 KiB of data | …
+func appendRawFrame(out, data []byte) []byte {
+	const magic, singleSegmentWithSize32 = 0xFD2FB528, 0xA0
+	out = append(binary.LittleEndian.AppendUint32(out, magic), singleSegmentWithSize32)
+	out = binary.LittleEndian.AppendUint32(out, uint32(len(data)))
+	last := 0
+	for part := range slices.Chunk(data, 64<<10) {
+		last = len(out)
+		size := len(part) << 3
+		out = append(append(out, byte(size), byte(size>>8), byte(size>>16)), part...)
+	}
+	out[last] |= 1
+	return out
+}
 
 // newEncoder returns a deterministic compressor: it uses one goroutine and keeps no state between frames.
 // zstd's checksum is disabled, because each block has its own hash. Frames are independent, so a window of

@@ -24,8 +24,8 @@ func (d *driver) runJob(job replica.Job) {
 		defer runtime.UnlockOSThread()
 	}
 	began := time.Now()
+	took, worked := began, machine.ThreadTime()
 	for {
-		took, worked := time.Now(), machine.ThreadTime()
 		done, err := job.Step()
 		if done || err != nil {
 			d.metrics.JobDone(job.Name, err, time.Since(began))
@@ -39,16 +39,23 @@ func (d *driver) runJob(job replica.Job) {
 		if d.shouldAbandon(began) {
 			return
 		}
-		if job.Urgent != nil && job.Urgent() {
+		if time.Since(took) < jobRunMin {
 			continue
 		}
-		select {
-		case <-time.After(jobPause(time.Since(took), machine.ThreadTime()-worked)):
-		case <-d.stop:
-		case <-d.failed:
+		if job.Urgent == nil || !job.Urgent() {
+			select {
+			case <-time.After(jobPause(time.Since(took), machine.ThreadTime()-worked)):
+			case <-d.stop:
+			case <-d.failed:
+			}
 		}
+		took, worked = time.Now(), machine.ThreadTime()
 	}
 }
+
+// jobRunMin is how long a snapshot job runs before it pauses; shorter steps count together as one step. A pause wakes
+// several threads, which costs as much CPU time as a step that only copies large values.
+const jobRunMin = time.Millisecond
 
 // jobPauseMax is the longest that a snapshot job pauses between two steps. Without the limit, a slow step, such as
 // the first, would cause a long pause.
