@@ -214,18 +214,18 @@ deploy-check: package ## test the packages and deploy/ with systemd, Prometheus 
 
 ##@ Simulation and fault injection
 
-sim: build-optimized ## simulate SEEDS=1..5000, with random faults and with faults by site
+sim: build ## simulate SEEDS=1..5000, with random faults and with faults by site
 	$(BIN)/holdfast sim --seeds $(SEEDS)
 	$(BIN)/holdfast sim --seeds $(SEEDS) --faults sites
 
 sim-coverage: ## replay the simulators' corpus, and report the engine's block coverage; COVERAGE_ARGS=-v lists the rest
 	$(GO) run ./sim/internal/coverage $(COVERAGE_ARGS)
 
-sim-operators: build-optimized ## simulate every sequence of up to DEPTH=3 operator actions, then random sequences for SEEDS
+sim-operators: build ## simulate every sequence of up to DEPTH=3 operator actions, then random sequences for SEEDS
 	$(BIN)/holdfast sim operators --depth $(or $(DEPTH),3)
 	$(BIN)/holdfast sim operators --seeds $(SEEDS)
 
-sim-networks: build-optimized ## simulate every graph of who can dial whom among three and five members, then random changes for SEEDS
+sim-networks: build ## simulate every graph of who can dial whom among three and five members, then random changes for SEEDS
 	$(BIN)/holdfast sim operators --networks
 	$(BIN)/holdfast sim operators --networks --members 5
 	$(BIN)/holdfast sim operators --networks --seeds $(SEEDS)
