@@ -210,7 +210,8 @@ func TestMetricsDocumentIsComplete(t *testing.T) {
 	}
 	for name := range rows {
 		if _, there := families[name]; !there {
-			t.Errorf("docs/reference/metrics.md explains %s, which doesn't exist", name)
+			t.Errorf("docs/reference/metrics.md explains %s, which a new, sole member without TLS doesn't export; "+
+				"remove the row, or add the metric to the list `later` in server/metrics_test.go", name)
 		}
 	}
 }

@@ -14,6 +14,15 @@ import (
 // classWords are the names of the classes in testdata/classes.
 var classWords = map[string]Class{"honoured": Honoured, "adapted": Adapted, "inert": Inert, "refused": Refused}
 
+func classWord(class Class) string {
+	for word, c := range classWords {
+		if c == class {
+			return word
+		}
+	}
+	return "unknown"
+}
+
 // values are valid values, other than the default, for options with rules of
 // their own; the other options get one by their type.
 var values = map[string]string{
@@ -36,7 +45,7 @@ func TestClasses(t *testing.T) {
 		name, word, _ := strings.Cut(strings.TrimSpace(line), " ")
 		class, known := classWords[word]
 		if _, twice := want[name]; !known || twice {
-			t.Errorf("line %q", line)
+			t.Errorf("server/options/testdata/classes: line %q repeats a flag or has an unknown class", line)
 		}
 		want[name] = class
 	}
@@ -46,13 +55,13 @@ func TestClasses(t *testing.T) {
 	for _, r := range New().rows {
 		class, listed := want[r.Name]
 		if !listed || class != r.Class {
-			t.Errorf("%s: class %d, listed: %t with %d", r.Name, r.Class, listed, class)
+			t.Errorf("server/options/testdata/classes lacks the line %q; add the line, or correct the flag's class", r.Name+" "+classWord(r.Class))
 		}
 		delete(want, r.Name)
 		keepsPromise(t, r)
 	}
 	for name := range want {
-		t.Errorf("%s is listed, but no flag", name)
+		t.Errorf("server/options/testdata/classes lists %s, which is not a flag; add the flag to the table of options, or remove the line", name)
 	}
 }
 
