@@ -29,6 +29,7 @@ type delFlags struct {
 	conn.ClientFlags
 	scope      keyspace.Scope
 	yes        bool
+	dryRun     bool
 	maxDeletes uint64
 	limited    bool // --max-deletes was given
 }
@@ -40,12 +41,14 @@ func newDel() *cobra.Command {
 		Short: "Delete a key, or all keys with a prefix",
 		Long:  delHelp,
 		Example: `  holdfast del greeting
+  holdfast del --prefix /services/ --dry-run
   holdfast del --prefix /services/ --max-deletes 20`,
 		Args: oneKey,
 		RunE: cli.Run(f.run),
 	}
 	f.Bind(cmd)
 	cmd.Flags().BoolVar(&f.scope.Prefix, "prefix", false, "delete all keys that begin with KEY")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "list the keys, and delete nothing; needs the permission to read")
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "don't ask for confirmation at a terminal")
 	cmd.Flags().Uint64Var(&f.maxDeletes, "max-deletes", 0, "delete nothing if more than `N` keys would be deleted (default: no limit)")
 	return cmd
@@ -70,6 +73,9 @@ func (f *delFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	if err := f.confirm(cmd, config); err != nil {
 		return err
+	}
+	if f.dryRun {
+		return f.preview(cmd.Context(), config, out)
 	}
 	return f.WithConfig(cmd.Context(), config, func(ctx context.Context, c *clientv3.Client) error {
 		d, err := f.delete(ctx, c)

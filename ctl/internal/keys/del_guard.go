@@ -31,7 +31,7 @@ func (f *delFlags) confirm(cmd *cobra.Command, config clientv3.Config) error {
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the prefix %s %s\n", keyspace.Text(f.scope.Key), hazard)
-	if !f.yes && !guard.Confirm(cmd, openTerminal(cmd, false), "Delete "+subject+"?") {
+	if !f.yes && !f.dryRun && !guard.Confirm(cmd, openTerminal(cmd, false), "Delete "+subject+"?") {
 		return errors.New("not confirmed, so nothing was deleted: --yes skips the question")
 	}
 	return nil

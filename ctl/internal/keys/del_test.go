@@ -67,6 +67,19 @@ func TestDelIsAtomicAndCanBeUndone(t *testing.T) {
 	holdfast.Expect(t, "get "+rewritten, 0, "newer")
 }
 
+func TestDelDryRun(t *testing.T) {
+	names := numbered("/a/", 30)
+	c := start(t, append(names, "/ab")...)
+	reply(t, "n\n")
+	holdfast.Expect(t, "del --dry-run --prefix /a/ --max-deletes 30", 0, "delete "+names[29]+"\n", "30 deletions")
+	holdfast.Expect(t, "del --dry-run --prefix /a/ --max-deletes 29", cli.ExitNo, "would delete 30 keys")
+	holdfast.Expect(t, "del --dry-run /ab -o json", 0, `"deleted":0`, `"keys":[{"key":"/ab"}]`)
+	holdfast.Expect(t, "del --dry-run /a", cli.ExitNo, "del --dry-run --prefix /a/")
+	holdfast.Expect(t, "del --dry-run --prefix /a", 0, "31 deletions")
+	holdfast.ExpectStderr(t, "del --dry-run --prefix /a", "such as /ab")
+	wantKeys(t, c, 31)
+}
+
 // racingKV creates a key before each transaction.
 type racingKV struct{ clientv3.KV }
 
