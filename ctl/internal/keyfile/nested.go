@@ -177,6 +177,7 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 	if err != nil {
 		return err
 	}
+	r.checkLosses(path, n, list)
 	if len(list) > 0 {
 		return r.flattenAll(path, list, depth)
 	}
@@ -186,6 +187,30 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 	}
 	r.checkEmpty(f, key)
 	return r.add(f.at, keyspace.Entry{Key: key, Value: value})
+}
+
+// checkLosses records what the keys can't express of the node at a path. list has the node's children.
+func (r *reader) checkLosses(path []string, n *yaml.Node, list []field) {
+	lose := func(loss Loss) {
+		key := strings.Join(path, r.separator)
+		r.work += len(key) / 64 // bounds the memory for long paths
+		r.Losses.add(loss, key)
+	}
+	if name := path[len(path)-1]; strings.Contains(name, "/") || r.separator != "" && strings.Contains(name, r.separator) {
+		lose(lostName)
+	}
+	notIndex := func(f field) bool {
+		i, err := strconv.Atoi(f.name)
+		return err != nil || i < 0 || i >= len(list) || strconv.Itoa(i) != f.name
+	}
+	switch {
+	case n.Tag == "!!null":
+		lose(lostNull)
+	case n.Kind == yaml.ScalarNode && isEmptyCollection(n.Value):
+		lose(lostString)
+	case n.Kind == yaml.MappingNode && len(list) > 0 && !slices.ContainsFunc(list, notIndex):
+		lose(lostMapping)
+	}
 }
 
 const emptiedByComment = "the value of %s is empty, because # starts a comment: quote the value to store it as text"

@@ -57,6 +57,7 @@ type File struct {
 	Partial  bool             // etcdctl's --limit cut the list short
 	Flagged  int              // Consul entries with flags, which etcd's API can't store
 	Warnings []Warning        // in the order of their lines
+	Losses   Losses           // with the keys as the file names them
 }
 
 // BareName is a name without a value. An import neither writes nor deletes its key.
@@ -119,7 +120,7 @@ func Parse(content []byte, o Options) (*File, error) {
 	if len(content) > BytesMax {
 		return nil, fmt.Errorf("the file exceeds the limit of %d MiB: split it by prefix", BytesMax>>20)
 	}
-	r := &reader{File: File{Format: cmp.Or(o.Format, Auto)}, separator: o.Separator, defined: map[string]*yaml.Node{}}
+	r := &reader{File: File{Format: cmp.Or(o.Format, Auto), Losses: Losses{}}, separator: o.Separator, defined: map[string]*yaml.Node{}}
 	documents, err := r.parseDocuments(content, o.Name)
 	if err != nil {
 		return nil, err

@@ -129,3 +129,6 @@ func JSONField(name, s string) (field, value string) {
 	b.WriteByte('"')
 	return name, b.String()
 }
+
+// Losses returns nil, because the format holds every key exactly.
+func (w *Writer) Losses() Losses { return nil }

@@ -53,7 +53,11 @@ func (w *NestedWriter) Add(e keyspace.Entry) error {
 		err = w.root.insert(path, e)
 	}
 	if err == nil && w.flat != nil {
-		err = w.flat.set(path[0], e.Value)
+		if w.format == Properties && e.Value == "[]" { // the text would be a list with one item
+			e.Value = ""
+			w.flat.losses.add(emptiedList, e.Key)
+		}
+		err = w.flat.set(path[0], e)
 	}
 	if err != nil {
 		return &UnfitError{Format: w.format, Key: e.Key, Cause: err, Nested: true}
@@ -140,6 +144,14 @@ func (w *NestedWriter) Finish(revision int64) (err error) {
 
 // Importable reports whether the file is within the limits of Parse.
 func (w *NestedWriter) Importable() bool { return w.bytes <= BytesMax && w.keys <= KeysMax }
+
+// Losses returns the keys that an application may misread.
+func (w *NestedWriter) Losses() Losses {
+	if w.flat == nil {
+		return nil
+	}
+	return w.flat.losses
+}
 
 func (b *branch) mapping() map[settingName]any {
 	m := map[settingName]any{}

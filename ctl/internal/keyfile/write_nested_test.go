@@ -28,7 +28,7 @@ func exportNested(format Format, values map[string]string) (string, error) {
 func TestNestedSyntax(t *testing.T) {
 	values := map[string]string{"db/port": "5432", "db/hosts/0": "a", "db/hosts/1": "no", "on/1": "x", "max-conns": "[]"}
 	for format, want := range map[Format]string{
-		Properties: "db.hosts.0=a\ndb.hosts.1=no\ndb.port=5432\nmax-conns=[]\non.1=x\n",
+		Properties: "db.hosts.0=a\ndb.hosts.1=no\ndb.port=5432\nmax-conns=\non.1=x\n",
 		Env:        "DB_HOSTS_0=a\nDB_HOSTS_1=no\nDB_PORT=5432\nMAX_CONNS='[]'\nON_1=x\n",
 		TOML:       "max-conns = []\n\n[db]\nhosts = ['a', 'no']\nport = '5432'\n\n[on]\n1 = 'x'\n",
 		"yaml":     "db:\n  hosts:\n    - \"a\"\n    - \"no\"\n  port: \"5432\"\nmax-conns: []\n\"on\":\n  \"1\": \"x\"\n",

@@ -23,6 +23,7 @@ type SettingsWriter struct {
 	prefix string
 	values map[string]string // by name, in the format's syntax
 	bytes  int               // of the names and values, and after Finish of the file
+	losses Losses
 }
 
 // UnfitError means that a format can't hold a key exactly.
@@ -53,18 +54,22 @@ var (
 
 // NewSettingsWriter starts a file of a prefix. The format is Env, Properties or TOML.
 func NewSettingsWriter(to io.Writer, format Format, prefix string) *SettingsWriter {
-	return &SettingsWriter{to: to, format: format, prefix: prefix, values: map[string]string{}}
+	return &SettingsWriter{to: to, format: format, prefix: prefix, values: map[string]string{}, losses: Losses{}}
 }
 
 // Add accepts one entry, or returns an UnfitError.
 func (w *SettingsWriter) Add(e keyspace.Entry) error {
-	if err := w.set(e.Key[len(w.prefix):], e.Value); err != nil {
+	if err := w.set(e.Key[len(w.prefix):], e); err != nil {
 		return &UnfitError{Format: w.format, Key: e.Key, Cause: err}
 	}
 	return nil
 }
 
-func (w *SettingsWriter) set(name, value string) (err error) {
+func (w *SettingsWriter) set(name string, e keyspace.Entry) (err error) {
+	value := e.Value
+	if isEmptyCollection(value) {
+		w.losses.add(emptyAsText, e.Key)
+	}
 	switch {
 	case name == "":
 		return errNoName
@@ -72,6 +77,9 @@ func (w *SettingsWriter) set(name, value string) (err error) {
 		return errBinary
 	case w.format == Env:
 		value, err = envLiteral(name, value)
+		if loss := envLoss(value); loss != "" {
+			w.losses.add(loss, e.Key)
+		}
 	case w.format == Properties:
 		value = propertiesLiteral(value, "")
 	default:
@@ -115,6 +123,9 @@ func (w *SettingsWriter) Finish(revision int64) (err error) {
 // Importable reports whether the file is within the limits of Parse.
 func (w *SettingsWriter) Importable() bool { return w.bytes <= BytesMax && len(w.values) <= KeysMax }
 
+// Losses returns the keys that an application may misread.
+func (w *SettingsWriter) Losses() Losses { return w.losses }
+
 var (
 	envWholeName = regexp.MustCompile(`^` + composeName + `$`)
 	envPlain     = regexp.MustCompile(`^[\w@%+=:,./-]*$`)
@@ -133,12 +144,39 @@ func envLiteral(name, value string) (string, error) {
 		return "", errors.New("the value has a control character")
 	case envPlain.MatchString(value):
 		return value, nil
-	case !strings.ContainsAny(value, "'\n\r") && !strings.HasSuffix(value, `\`):
+	case prefersSingleQuotes(value):
 		return "'" + value + "'", nil
 	case strings.Contains(value, "`"):
 		return "", errors.New("the value needs double quotes, in which a shell would run the text after its backtick")
 	}
 	return `"` + escaped + `"`, nil
+}
+
+// prefersSingleQuotes reports whether single quotes can hold a value, and more readers understand them than double quotes.
+func prefersSingleQuotes(value string) bool {
+	if strings.ContainsAny(value, "'\r") || strings.HasSuffix(value, `\`) {
+		return false
+	}
+	_, continuation, multiline := strings.Cut(value, "\n")
+	for line := range strings.Lines(continuation) {
+		if assignedName(line) != "" { // an import would suspect a forgotten quote
+			return false
+		}
+	}
+	return !multiline || strings.ContainsAny(value, "\"\\$\t`")
+}
+
+// envLoss returns how common readers misread a result of envLiteral, or "". The only escape that they share is \n.
+func envLoss(literal string) Loss {
+	switch {
+	case strings.HasSuffix(literal, `\"`):
+		return envUnclosed
+	case strings.HasPrefix(literal, `"`) && strings.Count(literal, `\`) > strings.Count(literal, `\n`):
+		return envEscaped
+	case strings.Contains(literal, "${") || strings.Contains(literal, `\\`):
+		return envExpanded
+	}
+	return ""
 }
 
 // propertiesLiteral returns text in ASCII, which Java reads alike in every encoding. special lists further characters

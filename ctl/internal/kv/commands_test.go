@@ -201,3 +201,10 @@ func TestExportNested(t *testing.T) {
 	holdfast.ExpectStderr(t, "kv export /app/ --nested", "All values are strings")
 	holdfast.ExpectStderr(t, "kv export /ap/", "Warning: the export is empty")
 }
+
+func TestChangedSettingsAreNamed(t *testing.T) {
+	start(t).write("app.yaml", "password: null\nadmins: []\nlabels:\n  example.org/name: web\n")
+	holdfast.ExpectStderr(t, "kv import app.yaml --prefix /app/ --prune", "Warning: password: the store has no null", "Warning: labels/example.org/name: a name")
+	holdfast.ExpectStderr(t, "kv export /app/ -o properties --nested", "Warning: /app/admins: [] is written as an empty value")
+	holdfast.ExpectStderr(t, "kv export /app/ -o toml", "Warning: /app/admins: [] or {} is written as text")
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,7 +37,7 @@ leases or users: for a backup, use "holdfast backup".
 
 The formats env, properties and toml, and all formats with --nested, are for applications: the
 names lack the prefix, and all values are strings. If the format can't hold a key exactly,
-nothing is printed.
+nothing is printed. A warning names the keys that an application may misread.
 
 With --nested, the key db/port becomes db.port in properties, DB_PORT in env, and a nested
 mapping in json, yaml and toml, where the names 0, 1, 2 become a list. Keys that would get the
@@ -69,6 +70,7 @@ type exportWriter interface {
 	Add(keyspace.Entry) error
 	Finish(revision int64) error
 	Importable() bool
+	Losses() keyfile.Losses
 }
 
 // writer returns nil for an unknown format.
@@ -123,6 +125,7 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 	} else if f.nested {
 		status.Say("All values are strings, including numbers and Booleans.", false)
 	}
+	warnOfLosses(cmd.ErrOrStderr(), w.Losses())
 	if outside > 0 {
 		status.Say(fmt.Sprintf("Warning: the prefix %s doesn't end with a separator, so the export also includes %s: %s",
 			keyspace.Text(prefix), count(outside, "key"), guard.NameKeys(firstOutside, outside)), false)
@@ -138,4 +141,11 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 		status.Say("The export exceeds the limit of holdfast kv import ("+importLimit+"): to import the keys, export longer prefixes.", true)
 	}
 	return nil
+}
+
+// warnOfLosses prints one line for each kind of loss.
+func warnOfLosses(w io.Writer, losses keyfile.Losses) {
+	for _, loss := range slices.Sorted(maps.Keys(losses)) {
+		fmt.Fprintf(w, "Warning: %s: %s\n", nameKeys(losses[loss]), loss)
+	}
 }

@@ -176,6 +176,7 @@ func (f *importFlags) parse(w io.Writer, name string, content []byte) (*keyfile.
 	if more := len(file.Warnings) - warningsMax; more > 0 {
 		fmt.Fprintf(w, "Warning: %s: %s\n", keyspace.Text(name), count(more, "more warning"))
 	}
+	warnOfLosses(w, file.Losses)
 	return file, nil
 }
 
