@@ -53,9 +53,13 @@ func (ReadOnly) Open(name string) (File, error) {
 }
 
 // Lock takes the same lock as OS.Lock, but does not create the lock file. If the file does not exist, no process holds
-// the lock.
+// the lock. Lock writes nothing, but opens the file for writing if it may, because NFS requires that for an exclusive
+// lock. Otherwise the lock can be shared with other processes that can't write.
 func (ReadOnly) Lock(name string) (io.Closer, error) {
-	f, err := openFile(name, os.O_RDONLY)
+	f, err := openFile(name, os.O_RDWR)
+	if err != nil {
+		f, err = openFile(name, os.O_RDONLY)
+	}
 	if errors.Is(err, os.ErrNotExist) {
 		return io.NopCloser(nil), nil
 	}

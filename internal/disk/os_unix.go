@@ -10,9 +10,14 @@ import (
 )
 
 // lockFile takes a flock. The lock belongs to the open file, so it is released however the process exits, and two opens
-// in one process exclude each other.
+// in one process exclude each other. A read-only descriptor gets a shared lock, because NFS refuses an exclusive lock
+// with EBADF (flock(2)).
 func lockFile(f *os.File) (unlock func(), err error) {
-	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	how := unix.LOCK_EX
+	if flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0); err == nil && flags&unix.O_ACCMODE == unix.O_RDONLY {
+		how = unix.LOCK_SH
+	}
+	err = unix.Flock(int(f.Fd()), how|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return nil, ErrLocked
 	}

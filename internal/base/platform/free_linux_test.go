@@ -1,0 +1,15 @@
+package platform
+
+import (
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func TestFreeSpaceCountsFragments(t *testing.T) {
+	for _, s := range []unix.Statfs_t{{Bavail: 25600, Bsize: 1 << 20, Frsize: 4096}, {Bavail: 25600, Bsize: 4096}} {
+		if got := availableBytes(&s); got != 100<<20 {
+			t.Errorf("%+v: got %d bytes, want 100 MiB", s, got)
+		}
+	}
+}
