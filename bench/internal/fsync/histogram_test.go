@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -94,6 +95,23 @@ func TestProfileReproducesTheHistogram(t *testing.T) {
 			if got := float64(count) / draws; math.Abs(got-want) > 5*math.Sqrt(want*(1-want)/draws) {
 				t.Errorf("%s: a share of %g takes at most %v, want %g", name, got, time.Millisecond<<i, want)
 			}
+		}
+	}
+}
+
+func TestProfileKeepsRareStalls(t *testing.T) {
+	const fast = 50_000_000
+	for name, text := range map[string]string{
+		"in a bucket":        page(4000, append(slices.Repeat([]int{fast}, 11), fast+20, fast+50)...),
+		"beyond all buckets": strings.NewReplacer(`Inf"} 50000000`, `Inf"} 50000001`, "count 50000000", "count 50000001").Replace(page(4000, fast)),
+	} {
+		got, p := profileOf(t, text)
+		drawnStall := func(q diskmodel.Quantile) bool { return q.Rank < diskmodel.RankMax && q.Time > 2*time.Second }
+		if !slices.ContainsFunc(p.Latencies[0].Quantiles, drawnStall) || !strings.Contains(got, "one such stall in a million") {
+			t.Errorf("%s: want a stall and a warning in\n%s", name, got)
+		}
+		if median := p.Sustained(); (median - 80*time.Microsecond).Abs() > 5*time.Microsecond {
+			t.Errorf("%s: the median is %v, want about 80 µs", name, median)
 		}
 	}
 }
