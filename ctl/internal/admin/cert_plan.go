@@ -226,9 +226,9 @@ func (p *certPlan) issue(leaf certLeaf) (err error) {
 
 func (p *certPlan) renewed(leaf certLeaf) (*pki.Pair, error) {
 	old, r := leaf.old[0], pki.Renewal{Old: leaf.old, Valid: p.valid}
-	content, err := os.ReadFile(leaf.certFile)
+	content, err := tlsfiles.ReadFile(leaf.certFile)
 	if err == nil {
-		r.OldKey, err = os.ReadFile(leaf.keyFile)
+		r.OldKey, err = tlsfiles.ReadFile(leaf.keyFile)
 	}
 	switch issued := pki.Issued(p.authority.Cert, old); {
 	case err != nil && !errors.Is(err, fs.ErrNotExist): // a renewal replaces a lost key

@@ -361,3 +361,14 @@ func TestRevocationWithForeignCA(t *testing.T) {
 	fileOK(os.WriteFile("tls/revoked.crl", list, 0o644))
 	expectRun(t, "cert n2 --ca tls --revoke n2/peer.crt", 0, "n2/revoked.crl: 2 revoked")
 }
+
+func TestRenewalRefusesAnOversizedKey(t *testing.T) {
+	t.Chdir(t.TempDir())
+	expectRun(t, "cert tls --hosts 127.0.0.1", 0)
+	if err := os.Truncate("tls/server.key", 17<<20); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := holdfast(t, "cert", "tls", "--renew"); err == nil || !strings.Contains(err.Error(), "larger than 16 MiB") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"unicode"
 )
 
 // block is one object in a file.
@@ -36,16 +38,23 @@ func (b block) is(words ...string) bool {
 	return false
 }
 
-// standard reports whether encoding/pem finds the block too. Only such a block may invalidate a
-// file that has valid blocks, because etcd and released members skip all other blocks.
-func (b block) standard(content []byte) bool {
-	for p, rest := pem.Decode(content); p != nil && b.err == nil; p, rest = pem.Decode(rest) {
-		if p.Type == b.label && bytes.Equal(p.Bytes, b.der) {
-			return true
+// standardIn returns a function that reports whether encoding/pem finds a block of the content too. Only such a block
+// may invalidate a file that has valid blocks, because etcd and released members skip all other blocks.
+func standardIn(content []byte) func(block) bool {
+	decoded := sync.OnceValue(func() map[[2]string]bool {
+		found := map[[2]string]bool{}
+		for p, rest := pem.Decode(content); p != nil; p, rest = pem.Decode(rest) {
+			found[[2]string{p.Type, string(p.Bytes)}] = true
 		}
-	}
-	return false
+		return found
+	})
+	return func(b block) bool { return b.err == nil && decoded()[[2]string{b.label, string(b.der)}] }
 }
+
+// blocksMax bounds the work for a file of tiny blocks. Fewer real certificates fit into fileBytesMax.
+const blocksMax = 100_000
+
+var errTooManyBlocks = fmt.Errorf("the file has more than %d blocks: check the path", blocksMax)
 
 // toASCII drops byte-order marks and the zero bytes of UTF-16. Unlike a decoder, it also handles
 // a concatenation of files in different encodings.
@@ -63,7 +72,10 @@ func splitBlocks(content []byte) []block {
 		content = der
 	}
 	var blocks []block
-	for len(bytes.TrimSpace(content)) > 0 {
+	for padding := len(content) - len(bytes.TrimRightFunc(content, unicode.IsSpace)); len(content) > padding; {
+		if len(blocks) == blocksMax {
+			return []block{{err: errTooManyBlocks}}
+		}
 		var value asn1.RawValue
 		rest, err := asn1.Unmarshal(content, &value)
 		if err != nil || content[0] != 0x30 { // a SEQUENCE
@@ -94,31 +106,35 @@ func splitPEM(text string) (blocks []block) {
 	}
 	noEnd := errors.New("the PEM block has no END line")
 	someUnindented := strings.Contains("\n"+text, "\n-----BEGIN ")
-	for n, line := range strings.Split(text, "\n") {
-		if strings.HasPrefix(strings.TrimSpace(line), "#") {
+	n := 0
+	for line := range strings.SplitSeq(text, "\n") {
+		if n++; line == "" || strings.HasPrefix(strings.TrimSpace(line), "#") {
 			continue
 		}
 		// Other text, or the indentation of only some blocks, may be meant to disable a block, so the block is not used.
 		prefixed := someUnindented && strings.TrimLeft(line, " \t") != line
 		for i, piece := range strings.Split(line, "-----") {
+			if len(blocks) > blocksMax {
+				return []block{{err: errTooManyBlocks}}
+			}
 			word, label, _ := strings.Cut(piece, " ")
 			switch {
 			case i > 0 && word == "BEGIN":
 				if open != nil {
 					end(noEnd)
 				}
-				open = &block{label: label, line: n + 1}
+				open = &block{label: label, line: n}
 				if prefixed {
 					open.err = errors.New("other text or indentation precedes BEGIN")
 				}
 			case i > 0 && word == "END" && open == nil:
-				blocks = append(blocks, block{label: label, line: n + 1, err: errors.New("the PEM block has no BEGIN line")})
+				blocks = append(blocks, block{label: label, line: n, err: errors.New("the PEM block has no BEGIN line")})
 			case i > 0 && word == "END":
 				var err error
 				open.der, err = decodeBase64(body.String())
 				end(err)
 			case open == nil && strings.Contains(piece, "\x30\x82"):
-				blocks = append(blocks, block{line: n + 1, err: errors.New("DER data is mixed with PEM")})
+				blocks = append(blocks, block{line: n, err: errors.New("DER data is mixed with PEM")})
 			case open == nil:
 				prefixed = prefixed || strings.TrimSpace(piece) != ""
 			case strings.Contains(piece, "4,ENCRYPTED"):

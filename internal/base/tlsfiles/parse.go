@@ -31,6 +31,11 @@ func ReadRevocations(path string) (*Revocations, error) {
 	return read(path, listBytesMax, parseRevocations)
 }
 
+// ReadFile returns the unparsed content of a certificate's or key's file, within the limits of ReadCertificates.
+func ReadFile(path string) ([]byte, error) {
+	return read(path, fileBytesMax, func(content []byte) ([]byte, error) { return content, nil })
+}
+
 func read[V any](path string, bytesMax int64, parse func([]byte) (V, error)) (V, error) {
 	f := file{path: path, bytesMax: bytesMax}
 	f.refresh()
@@ -76,13 +81,14 @@ func parseForEitherSide(content []byte) ([]*x509.Certificate, error) {
 
 // parseCertificates returns no certificate if strict is set and a standard block is invalid. strict is for a listener's CAs.
 func parseCertificates(content []byte, strict bool) (certs []*x509.Certificate, err error) {
+	standard := standardIn(content)
 	var faults []error
 	for _, b := range splitBlocks(content) {
 		if b.is("KEY", "PARAMETERS", "CRL", "REQUEST") {
 			continue
 		}
 		found, err := b.certificates(strict)
-		if err != nil && strict && b.label == "CERTIFICATE" && b.standard(content) {
+		if err != nil && strict && b.label == "CERTIFICATE" && standard(b) {
 			return nil, b.fault(err)
 		}
 		if err != nil {
@@ -217,6 +223,7 @@ func (r *Revocations) Serials() (serials []*big.Int) {
 
 func parseRevocations(content []byte) (*Revocations, error) {
 	r, lists := &Revocations{serials: map[string]bool{}}, 0
+	standard := standardIn(content)
 	var faults []error
 	for _, b := range splitBlocks(content) {
 		if b.is("CERTIFICATE", "KEY") {
@@ -224,7 +231,7 @@ func parseRevocations(content []byte) (*Revocations, error) {
 		}
 		list, err := x509.ParseRevocationList(asVersion2(b.der))
 		if err = cmp.Or(b.err, err); err != nil {
-			if b.standard(content) {
+			if standard(b) {
 				return nil, b.fault(err)
 			}
 			faults = append(faults, b.fault(err))

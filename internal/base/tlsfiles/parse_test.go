@@ -216,3 +216,18 @@ func TestPairThatIsTrustedOnlyForClients(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestWorkForManyBlocksIsBounded(t *testing.T) {
+	for _, tiny := range []string{"\x30\x01\x01", "-----BEGIN X-----\n"} {
+		if _, err := parseCertificates([]byte(strings.Repeat(tiny, 2*blocksMax)), true); !errors.Is(err, errTooManyBlocks) {
+			t.Errorf("%q: got %v, want %v", tiny, err, errTooManyBlocks)
+		}
+	}
+	const pair = "-----BEGIN CERTIFICATE-----AAAA-----END CERTIFICATE-----\n-----BEGIN KEY-----\nAAAA\n-----END KEY-----\n"
+	allocations := func(pairs int) float64 {
+		return testing.AllocsPerRun(1, func() { _, _ = parseCertificates([]byte(strings.Repeat(pair, pairs)), true) })
+	}
+	if few, many := allocations(100), allocations(1000); many > 20*few {
+		t.Errorf("ten times the blocks need %.0f allocations instead of %.0f", many, few)
+	}
+}
