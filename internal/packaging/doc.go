@@ -7,7 +7,7 @@
 //	SOURCE_DATE_EPOCH=0 make package
 //
 // The command builds the checked-out commit in a separate clone, so uncommitted changes are not
-// included. The version is the one that Go embeds in the binary: a tag, or a pseudo-version made of
+// included. The version is the release number in the source. Without a tag, the version also has
 // the commit and its time. All files carry that time. Builds are therefore reproducible: the same
 // commit and the same Go release give the same bytes on any machine.
 //

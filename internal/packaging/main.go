@@ -37,6 +37,10 @@ func run(out string, platforms []string) (err error) {
 	if err := compile(source, own, runtime.GOOS, runtime.GOARCH); err != nil {
 		return err
 	}
+	version, err := versionOf(own)
+	if err != nil {
+		return err
+	}
 	texts, err := textsOf(own)
 	if err != nil {
 		return err
@@ -50,7 +54,7 @@ func run(out string, platforms []string) (err error) {
 		if err := compile(source, binary, system, arch); err != nil {
 			return err
 		}
-		p, err := newRelease(source, binary, system, arch, texts)
+		p, err := newRelease(source, binary, version, system, arch, texts)
 		if err != nil {
 			return err
 		}

@@ -32,12 +32,12 @@ type file struct {
 	format    string // the only package that has it, "" for all
 }
 
-func newRelease(source, binary, system, arch string, texts []file) (*release, error) {
+func newRelease(source, binary, version, system, arch string, texts []file) (*release, error) {
 	info, err := buildinfo.ReadFile(binary)
 	if err != nil {
 		return nil, err
 	}
-	r := &release{version: strings.TrimPrefix(info.Main.Version, "v"), system: system, arch: arch, info: info, scripts: filepath.Join(source, "deploy", "package")}
+	r := &release{version: version, system: system, arch: arch, info: info, scripts: filepath.Join(source, "deploy", "package")}
 	if r.time, err = timeOf(info); err != nil {
 		return nil, err
 	}

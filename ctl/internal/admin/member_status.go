@@ -45,6 +45,8 @@ type memberStatus struct {
 	// LeaderChange and Pause are the last such events that the member knows of.
 	LeaderChange *reason.LeaderChange `json:"leader_change,omitempty"`
 	Pause        *reason.Pause        `json:"pause,omitempty"`
+	// Release is empty without a report, and for release 0.6 and older.
+	Release string `json:"release,omitempty"`
 
 	member     *pb.Member   // the listed member that advertises the endpoint, or nil
 	lists      []*pb.Member // the endpoint's own member list, or nil
@@ -143,7 +145,7 @@ func (r *memberStatus) addReport(report *reason.Report) {
 		return // a load balancer chose two members
 	}
 	r.reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
-	r.openPeerURLs = report.OpenPeerURLs
+	r.Release, r.openPeerURLs = report.Release, report.OpenPeerURLs
 	r.Certificates, r.LeaderChange, r.Pause = report.Certificates, report.LeaderChange, report.Pause
 	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
 	if r.ID != "" {

@@ -23,7 +23,8 @@ import (
 )
 
 const statusHelp = `Show the role, state and progress of the given endpoints and of every member of their
-cluster. Below the table, each problem is listed with its cause and the next step.
+cluster. Below the table, each problem is listed with its cause and the next step. RELEASE is
+"-" for a member that doesn't report it, such as etcd or Holdfast 0.6 and older.
 
 The exit code is 69 if a member doesn't respond, has no leader or can't complete a
 linearizable read within --timeout, if an alarm is active, if disks are swapped, or if the
@@ -172,7 +173,7 @@ func (v *statusView) watch(ctx context.Context, every time.Duration) error {
 
 func printStatus(w io.Writer, rows []memberStatus, color bool) error {
 	table := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(table, "ENDPOINT\tNAME\tID\tROLE\tSTATE\tTERM\tINDEX\tAPPLIED\tREVISION\tSIZE\tCLUSTER\tLINEAGE")
+	fmt.Fprintln(table, "ENDPOINT\tNAME\tID\tROLE\tSTATE\tTERM\tINDEX\tAPPLIED\tREVISION\tSIZE\tCLUSTER\tLINEAGE\tRELEASE")
 	for _, r := range rows {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s", cli.Visible(r.Endpoint), cli.Visible(r.Name), cli.Visible(r.ID), r.Role, r.State)
 		if r.Term == 0 { // it says nothing
@@ -180,7 +181,7 @@ func printStatus(w io.Writer, rows []memberStatus, color bool) error {
 		} else {
 			fmt.Fprintf(table, "\t%d\t%d\t%d\t%d\t%s", r.Term, r.Index, r.Applied, r.Revision, cli.BytesText(r.DBBytes))
 		}
-		fmt.Fprintf(table, "\t%s\t%s\n", cli.Visible(cmp.Or(r.Cluster, "-")), cli.Visible(cmp.Or(r.Lineage, "-")))
+		fmt.Fprintf(table, "\t%s\t%s\t%s\n", cli.Visible(cmp.Or(r.Cluster, "-")), cli.Visible(cmp.Or(r.Lineage, "-")), cli.Visible(cmp.Or(r.Release, "-")))
 	}
 	if err := table.Flush(); err != nil {
 		return err

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
+	"github.com/holdfast-db/holdfast/internal/base/release"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/member/reason"
@@ -150,5 +152,26 @@ func TestReportReplacesTimedOutRPC(t *testing.T) {
 		if r := rows[i]; r.State != want || !strings.Contains(r.Next, "restore") {
 			t.Errorf("member %s is %s: %s", r.ID, r.State, r.Next)
 		}
+	}
+}
+
+func TestMemberShowsItsRelease(t *testing.T) {
+	address := servertest.Start(t, 1).Addr(0)
+	expectRun(t, "status --endpoints "+address, 0, " RELEASE\n", " "+release.Number+"\n")
+	expectRun(t, "status -o json --endpoints "+address, 0, `"release":"`+release.Number+`"`)
+	response, err := http.Get("http://" + address + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	metrics, err := io.ReadAll(response.Body)
+	if line := string(buildLine.Find(metrics)); err != nil || !strings.Contains(line, `version="v`+release.Number) {
+		t.Errorf("the metric lacks the release: %q, %v", line, err)
+	}
+
+	older, page := memberStatus{State: "ok"}, new(strings.Builder)
+	older.addReport(&reason.Report{Member: "1", Lineage: "abcdef1"})
+	if err := printStatus(page, []memberStatus{older}, false); err != nil || !strings.Contains(page.String(), "abcdef1  -\n") {
+		t.Errorf("want a dash for an older release, got %v and\n%s", err, page)
 	}
 }

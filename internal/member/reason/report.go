@@ -37,6 +37,8 @@ type Report struct {
 	// LeaderChange and Pause are nil before the first such event, and in the reports of release 0.6 and older.
 	LeaderChange *LeaderChange `json:"leader_change,omitempty"`
 	Pause        *Pause        `json:"pause,omitempty"`
+	// Release is a number such as 0.7.0. It is empty in the reports of release 0.6 and older.
+	Release string `json:"release,omitempty"`
 }
 
 // Certificate is the earliest expiry among the certificates that a member uses from one file.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/release"
 	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/internal/member/setaside"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
@@ -27,7 +28,7 @@ func (a *Addresses) report() (report reason.Report) {
 	} else {
 		report.Conditions = []reason.Condition{*a.why.Load()}
 	}
-	report.Name, report.Serving = a.name, a.splitter.servesGRPC()
+	report.Name, report.Release, report.Serving = a.name, release.Number, a.splitter.servesGRPC()
 	if _, explained := reason.FirstProblem(report.Conditions); !report.Serving && !explained {
 		report.Conditions = append(report.Conditions, notServing)
 	}

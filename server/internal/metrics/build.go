@@ -1,21 +1,17 @@
 package metrics
 
 import (
-	"runtime/debug"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-db/holdfast/internal/base/release"
 )
 
 // registerBuild registers which build this is, so that different ones in a cluster can be seen.
 func (m *Metrics) registerBuild() {
-	labels := prometheus.Labels{"version": "", "revision": ""}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		labels["version"] = info.Main.Version
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" {
-				labels["revision"] = s.Value
-			}
-		}
+	commit, changed := release.Commit()
+	labels := prometheus.Labels{"version": "v" + release.Number, "revision": commit}
+	if changed {
+		labels["version"] += "+dirty"
 	}
 	m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_build_info", Help: "Holdfast build information. Always 1; the labels hold the version and commit.", ConstLabels: labels,
