@@ -105,6 +105,7 @@ var storeMistakes = []variant{
 	unsafe("failed-recoveries: an error of the rewrite is ignored", rewriteTail, "f.WriteAt(data[last:s.end], int64(last))\nreturn f.SyncData()"),
 	unsafe("large-faults: recovery rewrites only 1 MiB", rewriteTail, "last = max(last, s.end-1<<20)\n"+rewriteTail),
 	unsafe("large-faults: the search for evidence ends after 1 MiB", "at < len(data); at += align", "at < min(len(data), s.end+1<<20); at += align"),
+	edit("large-faults: a renamed file has no checksum", logIsLong, "true", " || le.Uint32(data) != crc32.ChecksumIEEE(data[4:])", ""),
 	unsafe("damaged-log: damage is a torn tail", scanTail, "if false {"),
 	unsafe("damaged-log: the search for evidence ends after 16 KiB", "at < len(data); at += align", "at < min(len(data), s.end+16<<10); at += align"),
 	unsafe("damaged-log: records share a sector", "align  = 512", "align = 1"),

@@ -184,6 +184,8 @@ func TestPythonStoreAccidents(t *testing.T) {
 	const line = "self.last += len(writes)"
 	for _, c := range []struct{ code, verdict, want string }{
 		{line, Passed, ""},
+		{line + "; Store.__del__ = lambda old: old.root.close()", Passed, ""},
+		{line + "; import host; assert host._bytes(host._operate('read', file=self.root._number, offset=1, size=9999)['data']) == self.root.read(1, 9999)", Passed, ""},
 		{"print('my', 'note'); 1 / 0", crashed, `ZeroDivisionError(?s:.*)store.py", line \d+, in commit(?s:.*)my note`},
 		{"raise SystemExit", crashed, `ended .* the call "commit"\.`},
 		{"while True: writes.append(b'x' * 10000 + bytes(1))", Limit, "128 MiB"},

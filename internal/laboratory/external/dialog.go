@@ -33,13 +33,16 @@ func (p *Program) Dialog(ctx context.Context) *Dialog {
 }
 
 // Exchange sends a call, and decodes the next line into reply, whose field "seq" is seq. The first line of an error is a
-// summary. After an error, every call returns that error.
+// summary. After an error, every call returns that error. The field "" is removed, and its bytes follow the line.
 func (d *Dialog) Exchange(call string, fields map[string]any, reply any, seq **uint64) error {
 	s, rest := d.session, "}"
+	raw, _ := fields[""].([]byte)
+	delete(fields, "")
 	if s.seq, s.call = s.seq+1, call; len(fields) > 0 {
 		rest = "," + encode(fields)[1:]
 	}
 	s.input = append(append(fmt.Appendf(s.input[:0], `{"seq":%d,"call":%q`, s.seq, call), rest...), '\n')
+	s.input = append(s.input, raw...)
 	stderr := s.exchange(func(line []byte) error { return decodeReply(line, reply, seq, s.seq) })
 	if s.fault != nil {
 		return errors.New(s.fault.Text)

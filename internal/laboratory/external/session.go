@@ -144,7 +144,7 @@ func (s *session) describe(err error, line []byte, stderr string) *remote.Fault 
 	return f
 }
 
-func (s *session) LastInput() string { return excerpt(strings.TrimSuffix(string(s.input), "\n")) }
+func (s *session) LastInput() string { return excerpt(strings.SplitN(string(s.input), "\n", 2)[0]) }
 
 // discard removes a member's node from the program, if the program holds one.
 func (s *session) discard(member consensus.ID) {

@@ -140,11 +140,14 @@ func (w *world) pastReads(states []*state, keys []string, n int) (reads []read) 
 
 func (w *world) ask(reads []read) (answers []answer) {
 	if p, ok := w.engine.(*program); ok {
-		answers = p.getAll(reads)
+		for some := range slices.Chunk(reads, 64) { // which share the limits of one call
+			w.beforeCall = w.operations
+			answers = append(answers, p.getAll(some)...)
+		}
 	}
 	for _, r := range reads[len(answers):] {
 		var a answer
-		if r.revision == 0 {
+		if w.beforeCall = w.operations; r.revision == 0 {
 			a.value, a.found, a.err = w.engine.Get(r.key)
 		} else {
 			a.value, a.found, a.err = w.engine.GetAt(r.key, r.revision)

@@ -11,7 +11,7 @@ import (
 )
 
 // Exchange sends a call to a program, and decodes the program's next line into reply. After an error, the program is
-// unusable. handouts/store-protocol.md specifies the lines.
+// unusable. handouts/store-protocol.md specifies the lines. The field "" has bytes that follow the line.
 type Exchange func(call string, fields map[string]any, reply *Reply) error
 
 // Reply is a line of a program: a disk operation, or else the result of the current call.
@@ -25,6 +25,7 @@ type Reply struct {
 	Offset int64  `json:"offset"`
 	Size   int64  `json:"size"`
 	Data   []byte `json:"data"`
+	Raw    bool   `json:"raw"`
 
 	Error    *string `json:"error"`
 	Crash    string  `json:"crash"`
@@ -70,7 +71,8 @@ func invalidReply(format string, args ...any) *failure {
 
 // call serves the program's disk operations until the call has a result.
 func (p *program) call(name string, fields object) *Reply {
-	for line := name; ; {
+	for line, operations := name, 0; ; operations++ {
+		limitOperations(operations) // the world doesn't count "size" and "close"
 		r := &Reply{}
 		if err := p.exchange(line, fields, r); err != nil {
 			reason, detail, _ := strings.Cut(err.Error(), "\n")
@@ -150,7 +152,11 @@ func (p *program) operateOnFile(r *Reply, result object) (err error) {
 		if _, err = file().ReadAt(data, r.Offset); errors.Is(err, io.EOF) {
 			err = nil
 		}
-		result["data"] = data
+		if r.Raw {
+			result["size"], result[""] = len(data), data
+		} else {
+			result["data"] = data
+		}
 	case "write":
 		_, err = file().WriteAt(r.Data, r.Offset)
 	case "size":

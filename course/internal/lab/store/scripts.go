@@ -1,7 +1,9 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -141,10 +143,14 @@ func largeFaults(c *checker) {
 			sectors = append(sectors, sector{op.Name, at})
 		}
 	})
-	if w.play(c.commit(write{c.put("b", 8)})); len(sectors) == 0 {
+	if w.play(c.commit(write{c.put("b", 8)})); len(sectors) == 0 || len(w.files()) == 0 {
 		return
 	}
 	for _, s := range []sector{sectors[0], pick(c.dice, sectors...), sectors[len(sectors)-1]} {
+		if len(s.read(w.mem)) == 0 { // a rename or a checkpoint has moved the value
+			f := slices.MaxFunc(w.files(), func(a, b fileSize) int { return cmp.Compare(a.size, b.size) })
+			s = sector{f.name, s.offset % max(1, f.size) &^ (SectorBytes - 1)}
+		}
 		w.fork().play(step{kind: damage, seed: c.dice.Uint64(), harm: &harm{sector: s, kind: garbled}}, c.restart(kill))
 	}
 }

@@ -116,13 +116,52 @@ func TestEndlessRetry(t *testing.T) {
 	}
 }
 
+func TestProgramAsksForSizeWithoutEnd(t *testing.T) {
+	lines := 0
+	o := perform(t, "restarts", Remote(func(call string, _ map[string]any, r *Reply) error {
+		if *r = (Reply{Disk: "size", File: 1}); call == "open" {
+			*r = Reply{Disk: "create", Name: "a"}
+		}
+		if lines++; lines > 2*operationsMax {
+			return errors.New("no limit has ended the call")
+		}
+		return nil
+	}))
+	if o.Verdict != Limit {
+		t.Error(o.text())
+	}
+}
+
+// searchingEngine needs many disk operations for each read, like a binary search in several tables.
+type searchingEngine struct {
+	engine.Engine
+	disk vfs.FS
+}
+
+func (e searchingEngine) Get(key string) ([]byte, bool, error) {
+	for range 101 {
+		_, _ = e.disk.List("/")
+	}
+	return e.Engine.Get(key)
+}
+
+func TestEachReadHasItsOwnLimit(t *testing.T) {
+	o := perform(t, "large-store", func(disk vfs.FS, random uint64) (engine.Engine, error) {
+		e, err := logstore.Open(disk, random)
+		return searchingEngine{e, disk}, err
+	})
+	if o.Verdict != Passed {
+		t.Error(o.Reason)
+	}
+}
+
 // FuzzProgram plays the lines of a program. Only a panic of the host itself has a stack.
 func FuzzProgram(f *testing.F) {
 	const create = `{"disk":"create","name":"a"}`
 	f.Add(create + `{"disk":"write","file":1,"offset":9223372036854775807,"data":"AAAA"}{"disk":"read","file":1,"offset":-4,"size":99999999999}`)
 	f.Add(create + `{"disk":"allocate","file":1,"size":-1}{"disk":"write","file":1,"offset":-1,"data":"AAAA"}{"disk":"sync","file":2}`)
 	f.Add(`{}{"revision":0}{"results":[{}]}{}{"revision":1}{"results":[]}`)
-	f.Add(`{"disk":"format"}`)
+	f.Add(create + `{"disk":"read","raw":true,"file":1,"size":-1}{"disk":"format"}`)
 	f.Fuzz(func(t *testing.T, lines string) {
 		decoder := json.NewDecoder(strings.NewReader(lines))
 		o := perform(t, "restarts", Remote(func(_ string, _ map[string]any, r *Reply) error { return decoder.Decode(r) }))

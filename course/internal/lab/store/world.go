@@ -78,6 +78,7 @@ type world struct {
 type progress struct {
 	random     *rand.Rand
 	operations int
+	beforeCall int    // the operations of the step's earlier calls
 	written    []byte // the first SectorBytes
 	failing    disk.OpKind
 	stopped    *world        // the copy at stopAt
@@ -102,12 +103,17 @@ func (w *world) interrupted() *world {
 	return c
 }
 
+func limitOperations(ofCall int) {
+	if ofCall > operationsMax {
+		panic(&failure{verdict: Limit, rule: ruleCost, reason: fmt.Sprintf("one call made more than %d disk operations; look for an endless loop", operationsMax)})
+	}
+}
+
 // before is called before each disk operation, and returns the operation's fault.
 func (w *world) before(op disk.Op) (fault disk.Fault) {
 	w.work += operationWork
-	if w.operations++; w.operations > operationsMax {
-		panic(&failure{verdict: Limit, rule: ruleCost, reason: fmt.Sprintf("one call made more than %d disk operations; look for an endless loop", operationsMax)})
-	}
+	w.operations++
+	limitOperations(w.operations - w.beforeCall)
 	s := &w.past.step
 	if w.watch != nil && w.stopped == nil {
 		w.watch(op)

@@ -38,7 +38,10 @@ class Disk:
         return _operate("list", name=directory)["names"]
 
     def rename(self, old: str, new: str) -> None:
-        """Renames a file, and atomically replaces any file with the new name. Open files stay usable."""
+        """Renames a file, and atomically replaces any file with the new name. Open files stay usable.
+
+        Only a file from the same directory may replace an open file.
+        """
         _operate("rename", name=old, to=new)
 
     def remove(self, name: str) -> None:
@@ -58,16 +61,18 @@ class File:
     """An open file. A with statement closes the file; garbage collection does not."""
 
     def __init__(self, number: int) -> None:
-        self._number = number
+        self._number, self._engine = number, _engines
 
     def read(self, offset: int, size: int) -> bytes:
         """Returns size bytes, or fewer at the end of the file."""
-        return _bytes(_operate("read", file=self._number, offset=offset, size=size)["data"])
+        result = _exchange(b',"disk":"read","raw":true,"file":%d,"offset":%d,"size":%d' % (self._number, offset, size))
+        return _requests.read(result["size"])
 
     def write(self, offset: int, data: bytes) -> None:
         """Writes to the page cache. A gap after the end of the file is filled with zeros."""
         for start in range(0, len(data), _WRITE_MAX):
-            _operate("write", file=self._number, offset=offset + start, data=_text(data[start : start + _WRITE_MAX]))
+            text = _text(data[start : start + _WRITE_MAX])
+            _exchange(b',"disk":"write","file":%d,"offset":%d,"data":"%b"' % (self._number, offset + start, text))
 
     def size(self) -> int:
         """Returns the size in bytes."""
@@ -83,11 +88,12 @@ class File:
 
     def sync(self) -> None:
         """Makes the content and the size durable, but not the name."""
-        _operate("sync", file=self._number)
+        _exchange(b',"disk":"sync","file":%d' % self._number)
 
     def close(self) -> None:
         """Closes the file without a sync."""
-        _operate("close", file=self._number)
+        if self._engine == _engines:  # garbage collection may end a with statement in a generator of an earlier engine
+            _operate("close", file=self._number)
 
     def __enter__(self) -> File:
         return self
@@ -98,29 +104,40 @@ class File:
 
 _WRITE_MAX = 8 << 20  # keeps a line below the grader's limit
 _replies, sys.stdout = sys.stdout.buffer, sys.stderr  # the grader shows the last printed lines of a failure
+_requests = open(sys.stdin.fileno(), "rb", buffering=1 << 16, closefd=False)
+_decode = json.JSONDecoder().raw_decode
 _encode = json.JSONEncoder(separators=(",", ":")).encode
 _bytes = binascii.a2b_base64
-_seq = 0
+_seq = _engines = 0
 
 
-def _text(data: bytes) -> str:
-    return binascii.b2a_base64(data, newline=False).decode()
+def _text(data: bytes) -> bytes:
+    return binascii.b2a_base64(data, newline=False)
 
 
 def _receive() -> dict[str, Any]:
     global _seq
-    request = json.loads(sys.stdin.buffer.readline().decode() or sys.exit())
+    request = _decode(_requests.readline().decode() or sys.exit())[0]
     _seq = request["seq"]
     return request
 
 
-def _send(fields: dict[str, Any]) -> None:
-    _replies.write(_encode({"seq": _seq, **fields}).encode() + b"\n")
+def _fields(**fields: Any) -> bytes:
+    """Encodes the fields that follow "seq". Frequent and long lines are formatted directly, which is faster."""
+    return b"," + _encode(fields)[1:-1].encode()
+
+
+def _send(fields: bytes) -> None:
+    _replies.write(b'{"seq":%d%b}\n' % (_seq, fields))
     _replies.flush()
 
 
 def _operate(operation: str, **fields: Any) -> dict[str, Any]:
-    _send({"disk": operation, **fields})
+    return _exchange(_fields(disk=operation, **fields))
+
+
+def _exchange(fields: bytes) -> dict[str, Any]:
+    _send(fields)
     result = _receive()
     if "error" in result:
         raise OSError(getattr(errno, result["error"]), result["message"])
@@ -133,36 +150,38 @@ def _refusal(error: Exception) -> dict[str, Any]:
     return {"error": f"{type(error).__name__}: {error}"}
 
 
-def _get(store: Any, key: bytes, revision: int) -> dict[str, Any]:
+def _get(store: Any, key: bytes, revision: int) -> bytes:
     try:
         value = store.get_at(key, revision) if revision else store.get(key)
     except (StoreError, OSError) as error:
-        return _refusal(error)
-    return {} if value is None else {"value": _text(value)}
+        return _encode(_refusal(error)).encode()
+    return b"{}" if value is None else b'{"value":"%b"}' % _text(value)
 
 
 def serve(store_class: Callable[[Disk, int], Any]) -> None:
     """Replies to the grader's calls until stdin ends."""
+    global _engines
     store: Any = None
     while True:
         request = _receive()
         call = request["call"]
-        reply: dict[str, Any] = {}
+        reply = b""
         try:
             if call == "hello":
-                reply = {"name": "my-store"}
+                reply = _fields(name="my-store")
             elif call == "open":
+                _engines += 1
                 store = store_class(Disk(), request["random"])
             elif call == "commit":
                 store.commit([[(_bytes(k), None if v is None else _bytes(v)) for k, v in w] for w in request["writes"]])
             elif call == "compact":
                 store.compact(request["revision"])
             elif call == "revision":
-                reply = {"revision": store.revision()}
+                reply = _fields(revision=store.revision())
             else:
-                reply = {"results": [_get(store, _bytes(key), revision) for key, revision in request["reads"]]}
+                reply = b',"results":[%b]' % b",".join([_get(store, _bytes(key), revision) for key, revision in request["reads"]])
         except (StoreError, OSError) as error:
-            reply = _refusal(error)
+            reply = _fields(**_refusal(error))
         except Exception as error:
-            reply = {"crash": f"{type(error).__name__}: {error}\n" + "".join(traceback.format_tb(error.__traceback__)[1:][-6:])}
+            reply = _fields(crash=f"{type(error).__name__}: {error}\n" + "".join(traceback.format_tb(error.__traceback__)[1:][-6:]))
         _send(reply)
