@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/course/internal/explore"
 	"github.com/holdfast-db/holdfast/course/internal/lab"
+	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
@@ -213,6 +214,8 @@ func (f *labGradeFlags) grade(c *cobra.Command, p *cli.Printer, w *lab.Workspace
 	if shortest := r.ShortestFailure(); shortest != nil {
 		grade.ShortestFailure, grade.Explore = shortest.Name, labCommand("explore", w, shortest.Name)
 		grade.trace = labCommand("trace", w, shortest.Name)
+	} else if first := r.StageFailure(); first != nil && first.Invariant == stage.SharedState {
+		grade.trace = labCommand("trace", w, first.Name)
 	}
 	if err := errors.Join(err, p.Print(grade, "%s", grade.summary()), f.pictures.write(r.Checks)); err != nil || r.Passed == len(checks) {
 		return err
@@ -224,7 +227,15 @@ func (f *labGradeFlags) grade(c *cobra.Command, p *cli.Printer, w *lab.Workspace
 			return err
 		}
 	}
-	return cli.ExitWith(cli.ExitNo, fmt.Errorf("%d of %s did not pass", len(checks)-r.Passed, cli.Plural(uint64(len(checks)), "check")))
+	err = fmt.Errorf("%d of %s did not pass", grade.checksRun()-r.Passed, cli.Plural(uint64(len(checks)), "check"))
+	if skipped := len(checks) - grade.checksRun(); skipped > 0 {
+		err = fmt.Errorf("%w, and %d did not run", err, skipped)
+	}
+	return cli.ExitWith(cli.ExitNo, err)
+}
+
+func (g labGrade) checksRun() int {
+	return len(slices.DeleteFunc(slices.Clone(g.Checks), func(r lab.Result) bool { return r.Verdict == lab.Skipped }))
 }
 
 // labProgress prints a line for each result. With JSON, the lines go to stderr.
@@ -274,7 +285,7 @@ func (g labGrade) scores() string {
 	}
 	var text strings.Builder
 	notRun := ""
-	if n := g.Total - len(g.Checks); n > 0 {
+	if n := g.Total - g.checksRun(); n > 0 {
 		notRun = fmt.Sprintf(", %d not run", n)
 	}
 	fmt.Fprintf(&text, "score: %d of %d (%d of %d checks passed%s)\n", g.Score, g.MaxScore, g.Passed, g.Total, notRun)

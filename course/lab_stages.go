@@ -49,16 +49,20 @@ func (g labGrade) stageSummary() string {
 		fmt.Fprintf(&text, "\nsee the picture:        %s\nprint the whole trace:  %s\n", g.Explore, g.trace)
 	} else if g.Explore != "" {
 		fmt.Fprintf(&text, "\nstep through this run:  %s\nprint its whole trace:  %s\n", g.Explore, g.trace)
+	} else if g.trace != "" {
+		fmt.Fprintf(&text, "\nprint the run's trace:  %s\n", g.trace)
 	}
 	return text.String() + "\n" + g.stageScores()
 }
 
 func (g labGrade) stageScores() string {
 	var text strings.Builder
+	ungraded, remark := 0, ""
 	for _, s := range g.Stages {
 		note := fmt.Sprintf("%d of %d checks passed", s.Passed, s.Total)
 		if s.Run == 0 {
-			note = "not run"
+			ungraded++
+			note, remark = "not run", fmt.Sprintf(" (%d of %d stages not graded)", ungraded, len(g.Stages))
 		} else if s.Run < s.Total {
 			note += fmt.Sprintf(", %d not run", s.Total-s.Run)
 		}
@@ -70,7 +74,7 @@ func (g labGrade) stageScores() string {
 	if g.Budgets != "" {
 		fmt.Fprintln(&text, g.Budgets)
 	}
-	fmt.Fprintf(&text, "score: %d of %d\n", g.Score, g.MaxScore)
+	fmt.Fprintf(&text, "score: %d of %d%s\n", g.Score, g.MaxScore, remark)
 	return text.String()
 }
 
@@ -153,6 +157,8 @@ func (f *exploreFlags) showStageCheck(ctx context.Context, c *cobra.Command, b *
 	r, err := replayLab(ctx, b, check)
 	if err != nil {
 		return err
+	} else if r.Invariant == stage.SharedState {
+		return fmt.Errorf("the explorer can't show %s, because the nodes share state; run %s", check.Name, labCommand("trace", b.Workspace, check.Name))
 	}
 	if b.External {
 		protocols.Link(stage.ProtocolName, b.Protocol(ctx))

@@ -19,7 +19,7 @@ func TestStageSummary(t *testing.T) {
 		{Name: "first-leader", Stage: "election", Verdict: lab.Passed},
 		{Name: "late-votes", Stage: "election", Verdict: lab.Unsafe, Reason: "two leaders", Scenario: "# Title\nexpect leader # else: none\n", Trace: []string{"n1 \x1b[2J"}},
 	})}.summary()
-	for _, want := range []string{"late-votes: two leaders", "  # Title\n  expect leader\n", "unsafe code scores 0", "reads         0 of 20  not run", "score: 0 of 100"} {
+	for _, want := range []string{"late-votes: two leaders", "  # Title\n  expect leader\n", "unsafe code scores 0", "reads         0 of 20  not run", "score: 0 of 100 (4 of 5 stages not graded)"} {
 		if !strings.Contains(text, want) || strings.Contains(text, "\x1b") {
 			t.Errorf("got %q, want %q and no escape sequence", text, want)
 		}

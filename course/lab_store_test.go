@@ -39,7 +39,8 @@ func TestStoreInPython(t *testing.T) {
 	labProgram.Expect(t, "lab start store --language python", 0, "store.py")
 	writeLabFile(t, "my-store/store.py", strings.Replace(solution, "self.root.sync()", "print('no', 'sync')", 1))
 	const lost = "the lost write"
-	labProgram.Expect(t, "lab grade my-store --stage log --pictures out --junit a.xml --gradescope a.json", cli.ExitNo, lost, "lab explore my-store restarts", "score: 0 of 100")
+	labProgram.Expect(t, "lab grade my-store --stage log --pictures out --junit a.xml --gradescope a.json", cli.ExitNo, lost, "lab explore my-store restarts", "score: 0 of 100",
+		"1 of 8 checks did not pass, and 7 did not run")
 	labProgram.Expect(t, "lab trace my-store restarts", cli.ExitNo, lost, "printed: no sync")
 	fileWith(t, "a.xml", lost, `name="store.bad-disks"`)
 	fileWith(t, "a.json", lost, "log: power-cuts (not run)")

@@ -52,11 +52,18 @@ func TestSharedStateIsNoConsensusBug(t *testing.T) {
 		{edit("no-majority", "// 2 + 1", "// 2"), harness.CheckScenario, "is a leader"},
 	} {
 		check, _ := Raft.Check(c.name)
-		r, err := buildProgram(t, "python", &c.variant).run(t.Context(), check)
+		b := buildProgram(t, "python", &c.variant)
+		r, err := b.run(t.Context(), check)
 		if err != nil || r.Invariant != c.invariant || (r.Verdict == Unsafe) != (c.invariant == harness.CheckScenario) {
 			t.Errorf("%s: got %s (%s), %v; want %s", c.name, r.Verdict, r.Invariant, err, c.invariant)
 		}
 		requireTexts(t, r.Detail, c.detail)
+		if c.invariant == stage.SharedState {
+			if r, err = b.Replay(t.Context(), check); err != nil || r.Invariant != c.invariant || r.Scenario == "" {
+				t.Errorf("%s: the replay has %s (%s), %v", c.name, r.Verdict, r.Invariant, err)
+			}
+			requireTexts(t, strings.Join(r.Trace, "\n"), " sends to ")
+		}
 	}
 }
 

@@ -185,13 +185,20 @@ func (b *Build) Replay(ctx context.Context, c Check) (Result, error) {
 	budget.Memory *= 4 // for the trace
 	ctx = runlimit.WithBudget(ctx, budget)
 	job := stage.Job{Scenario: c.Run.Text, Calls: b.KeepCalls}
+	var shared *stage.Feedback
 	if job.Scenario == "" {
 		found, output, err := b.search(ctx, c)
-		if job.Scenario = found.Scenario; err != nil || job.Scenario == "" {
+		if job.Scenario = cmp.Or(found.Scenario, found.SharedIn); err != nil || job.Scenario == "" {
 			return b.stageResult(c, found, output), err
+		} else if found.SharedIn != "" {
+			shared = &found.Feedback
+			b.freeMemory() // a used process still has the state of earlier runs
 		}
 	}
 	var o stage.Outcome
 	output, err := b.perform(ctx, job, &o)
+	if shared != nil {
+		o.Feedback, o.Steps = *shared, nil
+	}
 	return b.stageResult(c, o, output), err
 }

@@ -1,11 +1,14 @@
 // Package fold summarizes the lines of a trace that repeat. Two lines repeat each other if they differ only in their
-// numbers, because terms, rounds and timers keep changing in a cluster that makes no progress.
+// numbers, because terms, rounds and timers keep changing in a cluster that makes no progress. A number that alternates
+// between a few values is no such counter, and tells different messages apart.
 package fold
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -14,8 +17,31 @@ var (
 	timing = regexp.MustCompile(`^[\d.]+ +| after [\d.]+[µm]?s| \[call \d+]$`)
 )
 
-func shape(line string) string {
-	return number.ReplaceAllString(timing.ReplaceAllString(line, ""), "0")
+// alternativesMax is the most values between which a number alternates.
+const alternativesMax = 4
+
+// shapes returns a text for each line, which is equal for lines that repeat each other.
+func shapes(lines []string) []string {
+	keys, numbers, similar := make([]string, len(lines)), make([][]string, len(lines)), map[string][]int{}
+	for i, line := range lines {
+		line = timing.ReplaceAllString(line, "")
+		keys[i], numbers[i] = strconv.Quote(number.ReplaceAllString(line, "0")), number.FindAllString(line, -1)
+		similar[keys[i]] = append(similar[keys[i]], i)
+	}
+	for _, key := range slices.Sorted(maps.Keys(similar)) {
+		for column := range numbers[similar[key][0]] {
+			values, distinct := []string{}, map[string]bool{}
+			for _, i := range similar[key] {
+				values, distinct[numbers[i][column]] = append(values, numbers[i][column]), true
+			}
+			if len(distinct) <= alternativesMax && len(slices.Compact(values)) > len(distinct) {
+				for _, i := range similar[key] {
+					keys[i] += " " + numbers[i][column]
+				}
+			}
+		}
+	}
+	return keys
 }
 
 // Group is a set of lines that repeat each other.
@@ -28,13 +54,12 @@ type Group struct {
 // Groups returns the groups in the order of their first lines.
 func Groups(lines []string) (groups []Group) {
 	byShape := map[string]int{}
-	for i, line := range lines {
-		key := shape(line)
+	for i, key := range shapes(lines) {
 		if _, ok := byShape[key]; !ok {
 			byShape[key], groups = len(groups), append(groups, Group{First: i})
 		}
 		g := &groups[byShape[key]]
-		g.Count, g.Text = g.Count+1, line
+		g.Count, g.Text = g.Count+1, lines[i]
 	}
 	for i, g := range groups {
 		last := number.FindAllString(timing.ReplaceAllString(g.Text, ""), -1)

@@ -27,6 +27,17 @@ func TestTrace(t *testing.T) {
 	}
 }
 
+func TestDifferentRepliesStayApart(t *testing.T) {
+	var lines []string
+	for i := range 9 {
+		lines = append(lines, fmt.Sprintf("Reply {Term:%d Match:%d Round:%d}", 1+i/5, i%2*7, i))
+	}
+	want := []Group{{0, 5, "Reply {Term:1…2 Match:0 Round:0…8}"}, {1, 4, "Reply {Term:1…2 Match:7 Round:1…7}"}}
+	if got := Groups(lines); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 // FuzzGroups requires every line to be in a group, whatever a student's code logs.
 func FuzzGroups(f *testing.F) {
 	f.Add("0.1 n1 x 1", "0.2 n1 x 22")

@@ -49,7 +49,10 @@ type Outcome struct {
 	Steps []string
 	// Calls is the file of harness.Options.Calls.
 	Calls string
+	// SharedIn is the scenario in which the nodes shared state. A run of that scenario has a trace, but no valid verdict.
+	SharedIn string
 
+	played  string           // Scenario, even if the run can't be repeated
 	options *harness.Options // of the run, if the outcome has one
 	traffic int64            // see trafficMax
 }
@@ -80,7 +83,7 @@ func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 		}
 		o, err := j.check(p, s.Checks[i])
 		if detail := j.sharedState(p, o); detail != "" {
-			return Outcome{Feedback: Feedback{Verdict: sim.Crashed.String(), Invariant: SharedState, Reason: checkHarms[SharedState], Detail: detail}}, nil
+			return Outcome{Feedback: Feedback{Verdict: sim.Crashed.String(), Invariant: SharedState, Reason: checkHarms[SharedState], Detail: detail}, SharedIn: o.played}, nil
 		}
 		if (o.Invariant == harness.CheckTermAndVote || o.Invariant == harness.CheckScenario) && hidesVote(p) {
 			o = Outcome{Feedback: Feedback{Verdict: Unwritten, Reason: "View leaves Vote 0, so the grader can't check the votes; report the member's vote in its current term"}}
@@ -216,7 +219,7 @@ func play(p consensus.Protocol, scenario string, o harness.Options) (_ Outcome, 
 }
 
 func outcomeOf(r *sim.Result, options harness.Options, scenario string) Outcome {
-	o := Outcome{Feedback: Feedback{Verdict: passed}, Seed: r.Seed, Events: r.Events, Scenario: scenario, options: &options}
+	o := Outcome{Feedback: Feedback{Verdict: passed}, Seed: r.Seed, Events: r.Events, Scenario: scenario, played: scenario, options: &options}
 	if r.Metrics != nil {
 		whole := &r.Metrics.Windows[0]
 		o.traffic = whole.MessageBytes + whole.Messages*messageCost
