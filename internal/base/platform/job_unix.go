@@ -35,12 +35,17 @@ type Job struct {
 // JobSignals are the signals to pass to a job, besides those that end a command gracefully.
 var JobSignals = []os.Signal{syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH}
 
-// StartJob starts cmd with this process's standard streams. On Linux, the command is killed if this process dies.
-func StartJob(cmd *exec.Cmd) (*Job, error) {
+func newJob() *Job {
 	j := &Job{Exited: make(chan int, 1), terminal: -1}
 	if fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC, 0); err == nil {
 		j.terminal = fd
 	}
+	return j
+}
+
+// StartJob starts cmd with this process's standard streams. On Linux, the command is killed if this process dies.
+func StartJob(cmd *exec.Cmd) (*Job, error) {
+	j := newJob()
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
 	if self := os.Getpid(); foreground(j.terminal) == self && foreground(syscall.Stdin) == self && foreground(syscall.Stdout) == self {
@@ -59,15 +64,15 @@ func StartJob(cmd *exec.Cmd) (*Job, error) {
 	if cmd.SysProcAttr.Foreground {
 		j.sentinel = startSentinel(j.group)
 	}
-	go j.reap()
+	go j.reap(-1)
 	return j, nil
 }
 
-// reap waits for the command and for adopted orphans, until this process has no child.
-func (j *Job) reap() {
+// reap waits for a child to exit. For -1, it waits for the command and for adopted orphans, until no child remains.
+func (j *Job) reap(child int) {
 	for {
 		var state syscall.WaitStatus
-		switch pid, err := syscall.Wait4(-1, &state, syscall.WUNTRACED, nil); {
+		switch pid, err := syscall.Wait4(child, &state, syscall.WUNTRACED, nil); {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil:
 			return

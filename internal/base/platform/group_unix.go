@@ -1,0 +1,70 @@
+//go:build unix
+
+package platform
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+const groupPoll = 10 * time.Millisecond
+
+// RunGroup runs cmd in a process group of its own, and returns when cmd exits; other processes of the group continue.
+// If ctx ends first, the whole group gets SIGTERM, and SIGKILL after grace. Unlike StartJob, RunGroup can be repeated.
+//
+// The group gets the terminal when it is stopped for using the terminal. If Ctrl-C then reaches the group alone,
+// RunGroup stops the rest of the group once cmd has exited, and returns interrupted.
+func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrupted bool, err error) {
+	j := newJob()
+	defer j.Close()
+	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTTOU) // a child inherits ignored signals, but not handlers
+	err = cmd.Start()
+	signal.Ignore(syscall.SIGTTOU)
+	if err != nil {
+		return false, err
+	}
+	j.group = cmd.Process.Pid
+	_ = cmd.Process.Release() // reap waits for the process
+	reaped := make(chan struct{})
+	go func() {
+		defer close(reaped)
+		j.reap(j.group)
+	}()
+	select {
+	case <-reaped:
+	case <-ctx.Done():
+	}
+	if ctx.Err() != nil || j.interrupted {
+		j.stop(reaped, grace)
+	}
+	_ = cmd.Wait() // only ends the copying of the standard streams
+	if code := <-j.Exited; code != 0 {
+		err = fmt.Errorf("exit status %d", code)
+	}
+	return j.interrupted, err
+}
+
+// stop returns when the command is reaped, and the group is empty or was killed.
+func (j *Job) stop(reaped <-chan struct{}, grace time.Duration) {
+	adoptOrphans()
+	j.Signal(syscall.SIGTERM)
+	j.Signal(syscall.SIGCONT)
+	deadline := time.Now().Add(grace)
+	select {
+	case <-reaped:
+	case <-time.After(grace):
+	}
+	for j.Running() && time.Now().Before(deadline) {
+		if pid, _ := syscall.Wait4(-j.group, nil, syscall.WNOHANG, nil); pid <= 0 {
+			time.Sleep(groupPoll)
+		}
+	}
+	j.Signal(syscall.SIGKILL)
+	<-reaped
+}

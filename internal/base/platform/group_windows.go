@@ -1,0 +1,28 @@
+package platform
+
+import (
+	"context"
+	"os/exec"
+	"time"
+
+	"golang.org/x/sys/windows"
+)
+
+// RunGroup runs cmd, and returns when cmd exits; its descendants continue. If ctx ends first, cmd and its descendants
+// are terminated at once, because Windows has no SIGTERM. Ctrl-C also reaches this process, so interrupted is false.
+func RunGroup(ctx context.Context, cmd *exec.Cmd, _ time.Duration) (interrupted bool, err error) {
+	job, err := windows.CreateJobObject(nil, nil)
+	if err != nil {
+		return false, err
+	}
+	defer windows.CloseHandle(job)
+	if err := cmd.Start(); err != nil {
+		return false, err
+	}
+	_ = cmd.Process.WithHandle(func(h uintptr) { _ = windows.AssignProcessToJobObject(job, windows.Handle(h)) })
+	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })()
+	if err = cmd.Wait(); ctx.Err() != nil {
+		_ = windows.TerminateJobObject(job, 1)
+	}
+	return false, err
+}
