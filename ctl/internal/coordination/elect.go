@@ -81,10 +81,11 @@ func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen, vacan
 	vacant := false // a vacancy was printed last
 	report := func(leader *mvccpb.KeyValue, err error) error {
 		if leader == nil && err == nil && vacancy && !vacant {
-			vacant = true
+			last, vacant = nil, true                                  // a restore can bring the last leader back
 			return out.Print(map[string]bool{"vacant": true}, "\n\n") // a leader's lines are never empty
 		}
-		if leader == nil || last != nil && leader.CreateRevision == last.CreateRevision && bytes.Equal(leader.Value, last.Value) {
+		if leader == nil || last != nil && leader.CreateRevision == last.CreateRevision &&
+			bytes.Equal(leader.Key, last.Key) && bytes.Equal(leader.Value, last.Value) {
 			return err
 		}
 		last, vacant = leader, false

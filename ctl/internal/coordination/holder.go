@@ -101,7 +101,9 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 			h.logf("can't revoke the lease, so the next holder waits until the lease expires: %v", err)
 		}
 	}
-	h.endIfInterrupted(err)
+	if h.endIfInterrupted(err); cli.ExitCode(err) == exitLost { // ExplainRefusal would replace the code
+		return err
+	}
 	return h.ExplainRefusal(err)
 }
 
@@ -203,8 +205,11 @@ func (h *holder) monitor(ctx context.Context, action string, lose context.Cancel
 	}
 }
 
-// whyNoRenewal suggests a longer TTL unless an endpoint refuses the connection's TLS settings or protocol, which no TTL outlasts.
+// whyNoRenewal suggests a longer TTL unless an endpoint refuses the login, the TLS settings or the protocol, which no TTL outlasts.
 func (h *holder) whyNoRenewal() error {
+	if refusal := h.lease.refusal.Load(); refusal != nil {
+		return fmt.Errorf("the lease could not be renewed: %w", h.ExplainRefusal(*refusal))
+	}
 	if outage := h.cluster.outage.Load(); outage != nil && errors.As(*outage, new(conn.AnswerError)) {
 		return fmt.Errorf("the lease could not be renewed: %w", *outage)
 	}

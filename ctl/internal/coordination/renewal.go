@@ -38,8 +38,9 @@ func (r *renewal) until(tenths int) time.Duration {
 type lease struct {
 	id      clientv3.LeaseID
 	last    atomic.Pointer[renewal]
-	renewed chan struct{} // signaled after last has changed
-	streams sync.Map      // from a *clientv3.Client to its idle *renewalStream; each new stream costs a login
+	refusal atomic.Pointer[error] // of the latest keep-alive; nil after a renewal
+	renewed chan struct{}         // signaled after last has changed
+	streams sync.Map              // from a *clientv3.Client to its idle *renewalStream; each new stream costs a login
 }
 
 type renewalStream struct {
@@ -66,8 +67,12 @@ func (l *lease) keepAlive(ctx context.Context, c *cluster) error {
 	for sleep(ctx, l.last.Load().until(renewAt)) {
 		r, err := send(ctx, c, l.renew)
 		if err != nil {
+			if c.refused(err) {
+				l.refusal.Store(&err)
+			}
 			return err
 		}
+		l.refusal.Store(nil)
 		l.last.Store(r)
 		notify(l.renewed)
 	}
