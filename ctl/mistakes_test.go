@@ -54,6 +54,7 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 		"get a z":                  "use --prefix",
 		"del a z":                  "use --prefix",
 		"watch a z":                "use --prefix",
+		"watch a --retry":          "add -- COMMAND",
 		"watch a z -- echo":        "use --prefix",
 		"watch a --rev 2 -- echo":  "omit --revision",
 		"get k --raw --prefix":     "one value",

@@ -1,14 +1,14 @@
 package keys
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -17,8 +17,8 @@ import (
 
 type watchFlags struct {
 	conn.ClientFlags
-	prefix, initial bool
-	revision        int64
+	prefix, initial, retry bool
+	revision               int64
 }
 
 func newWatch() *cobra.Command {
@@ -28,22 +28,27 @@ func newWatch() *cobra.Command {
 		Short: "Print changes as they happen, or run a command after them, until Ctrl-C",
 		Long: `Print changes as they happen, until Ctrl-C: the revision, PUT or DELETE, the key and the value.
 The command fails if its member has no leader, because that member may be missing changes.
+It also fails if a compaction or a restore has removed its place in the history.
 
 With a COMMAND, watch instead runs COMMAND once at the start, and again whenever the keys or
 values differ from those of the last run. Runs never overlap, and a burst of changes causes
 one run. COMMAND's standard input is the key's exact value or, with --prefix or -o json, a
 line of JSON for each current key. $HOLDFAST_WATCH_COUNT is the number of keys, which is 0 if
 KEY doesn't exist, and $HOLDFAST_WATCH_REVISION is their revision. A failed COMMAND runs again
-after the next write. After the first run, watch continues through outages of the cluster.` + binaryHelp,
+after the next write. If COMMAND is safe to repeat, pass --retry, which doesn't wait for a write.
+After the first run, watch continues through outages, compactions and restores. When watch is
+stopped, the process group of a running COMMAND gets SIGTERM, and SIGKILL 10s later.` + binaryHelp,
 		Example: `  holdfast watch greeting
   holdfast watch --prefix /services/ --initial      # the current keys, then each change
   holdfast watch --prefix /services/ --revision 1   # from the beginning
-  holdfast watch config/pool -- ./reload.sh         # the script reads the value from standard input`,
+  holdfast watch config/pool --retry -- ./reload  # the script reads the value from standard input`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash > 0 && dash < len(args) {
 				if args = args[:dash]; f.revision != 0 {
 					return errors.New("a COMMAND always gets the current keys: omit --revision")
 				}
+			} else if f.retry {
+				return errors.New("--retry repeats a failed COMMAND: add -- COMMAND, or omit --retry")
 			}
 			return oneKey(cmd, args)
 		},
@@ -53,6 +58,7 @@ after the next write. After the first run, watch continues through outages of th
 	cmd.Flags().BoolVar(&f.prefix, "prefix", false, "watch all keys that begin with KEY")
 	cmd.Flags().Int64Var(&f.revision, "revision", 0, "start at this revision (0: only new changes)")
 	cmd.Flags().BoolVar(&f.initial, "initial", false, "first print each current key as a PUT; no later change is missed")
+	cmd.Flags().BoolVar(&f.retry, "retry", false, "repeat a failed COMMAND until it succeeds, after pauses that double from 1s to 30s")
 	return cmd
 }
 
@@ -69,7 +75,7 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	scope := keyspace.Scope{Key: args[0], Prefix: f.prefix}
 	if len(args) > 1 {
-		return (&trigger{flags: &f.ClientFlags, cmd: cmd, scope: scope, command: args[1:]}).runUntilSignal()
+		return (&trigger{flags: &f.ClientFlags, cmd: cmd, scope: scope, command: args[1:], retry: f.retry}).runUntilSignal()
 	}
 	config, err := f.Config(cmd.Context())
 	if err != nil {
@@ -80,42 +86,46 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	defer s.Close()
-	key, end := scope.Bounds()
+	cursor := &keyspace.Cursor{Client: s.Client, Timeout: f.Timeout, Scope: scope, Next: f.revision}
 	if f.initial {
-		if f.revision, err = f.printCurrent(s, out, key, end); err != nil {
+		resp, err := cursor.Read(s.Context)
+		if err != nil {
 			return f.NameTimeout(s.Explain(err))
 		}
-	}
-	for resp := range s.Watch(clientv3.WithRequireLeader(s.Context), key, clientv3.WithRange(end), clientv3.WithRev(f.revision)) {
-		if err := resp.Err(); err != nil {
-			return s.Explain(fmt.Errorf("watch canceled: %w", err))
-		}
-		for _, ev := range resp.Events {
-			if err := printEvent(out, ev.Type, ev.Kv); err != nil {
+		for _, kv := range resp.Kvs {
+			if err := printEvent(out, mvccpb.Event_PUT, kv); err != nil {
 				return err
 			}
 		}
 	}
-	if s.Context.Err() == nil { // the client discards the reason for which a server cancels a watch
-		return errors.New("the server canceled the watch, possibly after a change of credentials: run the command again")
-	}
-	return s.Explain(s.Context.Err())
+	return s.Explain(printChanges(s, cursor, out))
 }
 
-// printCurrent prints the keys of a range as events, and returns the revision at which to start the watch.
-func (f *watchFlags) printCurrent(s *conn.Session, out *cli.Printer, key, end string) (int64, error) {
-	ctx, cancel := context.WithTimeout(s.Context, f.Timeout)
-	defer cancel()
-	resp, err := s.Get(ctx, key, clientv3.WithRange(end))
-	if err != nil {
-		return 0, err
-	}
-	for _, kv := range resp.Kvs {
-		if err := printEvent(out, clientv3.EventTypePut, kv); err != nil {
-			return 0, err
+// printChanges prints each event once. It resumes after a lost connection, unless events would be missing.
+func printChanges(s *conn.Session, cursor *keyspace.Cursor, out *cli.Printer) error {
+	for next := time.Now(); pause(s.Context, time.Until(next)); {
+		next = time.Now().Add(reconnectPause)
+		err := cursor.Watch(s.Context, func(events []*mvccpb.Event, _ int64) error {
+			for _, ev := range events {
+				if err := printEvent(out, ev.Type, ev.Kv); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		switch {
+		case historyLost(err):
+			return fmt.Errorf("watch canceled: %w: start again from the current keys with --initial", err)
+		case s.Context.Err() == nil && !keyspace.Disconnected(err):
+			return fmt.Errorf("watch canceled: %w", err)
 		}
 	}
-	return resp.Header.Revision + 1, nil
+	return s.Context.Err()
+}
+
+// historyLost reports whether a watch can continue only from a new read.
+func historyLost(err error) bool {
+	return errors.Is(err, rpctypes.ErrCompacted) || errors.Is(err, keyspace.ErrRewound)
 }
 
 func printEvent(out *cli.Printer, kind mvccpb.Event_EventType, kv *mvccpb.KeyValue) error {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,20 +27,26 @@ const (
 	burstWindow    = 100 * time.Millisecond // the changes within this time of a first change cause one run
 	reconnectPause = time.Second
 	killAfter      = 10 * time.Second // from SIGTERM to SIGKILL, for a command that runs when the watch is stopped
+	retryPauseMin  = time.Second
+	retryPauseMax  = 30 * time.Second
 )
 
-// trigger runs a command with the current state of the watched keys, whenever that state has changed. It uses the
-// watch only as a signal to read again, so a lost connection or a compaction can't make it miss the latest state.
+// trigger runs a command with the current state of the watched keys, whenever that state has changed. It reads the
+// keys for each new watch stream, so a lost connection, a compaction or a restore can't make it miss the latest state.
 type trigger struct {
 	flags   *conn.ClientFlags
 	cmd     *cobra.Command
 	scope   keyspace.Scope
 	command []string
+	retry   bool // the command is safe to repeat
+	mirror  mirror
 
 	last   []byte // fingerprint of the last run's keys; nil before the first run
 	failed bool   // the last run
 
+	// Only the goroutine of reconnect uses these fields.
 	outages *redial.Reporter
+	started bool // the keys have been read
 }
 
 // runUntilSignal returns nil after SIGTERM or SIGHUP. After Ctrl-C the process ends by SIGINT, which stops a calling script.
@@ -67,7 +72,10 @@ func (t *trigger) runUntilSignal() error {
 		case <-ctx.Done():
 		}
 	}()
-	if err := t.reconnect(ctx, config); ctx.Err() == nil {
+	t.mirror.written = make(chan struct{}, 1)
+	ended := make(chan error, 1)
+	go func() { ended <- t.reconnect(ctx, config) }()
+	if err := t.runAfterChanges(ctx, ended); ctx.Err() == nil {
 		return err
 	}
 	if <-received == os.Interrupt {
@@ -82,11 +90,13 @@ func (t *trigger) reconnect(ctx context.Context, config clientv3.Config) error {
 	for {
 		s, err := t.flags.OpenLasting(ctx, config, t.outages)
 		if err == nil {
-			err = s.Explain(t.follow(ctx, s))
+			err = s.Explain(t.follow(s))
 			s.Close()
 		}
 		err = t.flags.NameTimeout(err)
-		if t.last == nil || ctx.Err() != nil || errors.As(err, new(*conn.LoginError)) || errors.Is(err, rpctypes.ErrPermissionDenied) {
+		refused := errors.As(err, new(*conn.LoginError)) || errors.Is(err, rpctypes.ErrPermissionDenied) ||
+			config.Token != "" && errors.Is(err, rpctypes.ErrInvalidAuthToken) // only a password gives a new token
+		if !t.started || ctx.Err() != nil || refused {
 			return err
 		}
 		if t.outages.Note(err); !pause(ctx, reconnectPause) {
@@ -95,53 +105,61 @@ func (t *trigger) reconnect(ctx context.Context, config clientv3.Config) error {
 	}
 }
 
-// follow runs the command after each change, until the session fails. Only the end of ctx stops a running command.
-func (t *trigger) follow(ctx context.Context, s *conn.Session) error {
-	key, end := t.scope.Bounds()
-	var changed <-chan error
-	for {
-		reading, cancel := context.WithTimeout(s.Context, t.flags.Timeout)
-		resp, err := s.Get(reading, key, clientv3.WithRange(end))
-		if cancel(); err != nil {
+// follow keeps the mirror current, until the session fails.
+func (t *trigger) follow(s *conn.Session) error {
+	for next := time.Now(); pause(s.Context, time.Until(next)); {
+		next = time.Now().Add(reconnectPause)
+		cursor := &keyspace.Cursor{Client: s.Client, Timeout: t.flags.Timeout, Scope: t.scope}
+		resp, err := cursor.Read(s.Context)
+		if err != nil {
 			return err
 		}
 		if t.outages.Reset() {
 			t.logf("connected again, at revision %d", resp.Header.Revision)
 		}
-		if !bytes.Equal(t.last, fingerprint(resp.Kvs, t.failed)) {
-			t.run(ctx, resp)
-		}
-		if changed == nil {
-			changed = merge(s.Watch(clientv3.WithRequireLeader(s.Context), key, clientv3.WithRange(end), clientv3.WithRev(resp.Header.Revision+1)))
-		}
-		switch err, open := <-changed; {
-		case !open:
-			return errors.New("the watch has ended")
-		case errors.Is(err, rpctypes.ErrCompacted):
-			changed = nil
-		case err != nil:
+		t.started = true
+		t.mirror.replace(resp.Kvs, resp.Header.Revision)
+		if err := cursor.Watch(s.Context, t.mirror.apply); !historyLost(err) && !keyspace.Disconnected(err) {
 			return err
 		}
-		if !pause(ctx, burstWindow) {
-			return ctx.Err()
-		}
 	}
+	return s.Context.Err()
 }
 
-// merge reduces the responses that arrive between two receives to the first response's error, which is nil for a change.
-// Responses therefore don't accumulate while a command runs.
-func merge(responses clientv3.WatchChan) <-chan error {
-	merged := make(chan error, 1)
-	go func() {
-		defer close(merged)
-		for resp := range responses {
-			select {
-			case merged <- resp.Err():
-			default:
+// runAfterChanges runs the command whenever a run is due, and returns the error from ended. Only the end of ctx stops
+// a running command.
+func (t *trigger) runAfterChanges(ctx context.Context, ended <-chan error) error {
+	var retry <-chan time.Time // nil unless a failed run is to be repeated
+	for backoff := retryPauseMin; ; {
+		due := false
+		select {
+		case err := <-ended:
+			return err
+		case <-retry:
+			due = true
+		case <-t.mirror.written:
+			if t.last != nil {
+				pause(ctx, burstWindow)
 			}
 		}
-	}()
-	return merged
+		kvs, revision, changed := t.mirror.take(t.failed)
+		if changed && t.retry { // even if the change was undone: a command that reads the store may have seen the change
+			due, backoff = true, retryPauseMin
+		}
+		due = due || (changed || t.failed) && !bytes.Equal(t.last, fingerprint(kvs, t.failed))
+		if !due || ctx.Err() != nil {
+			continue
+		}
+		switch err := t.run(ctx, kvs, revision); {
+		case !t.failed || ctx.Err() != nil:
+			retry = nil
+		case t.retry:
+			t.logf("the command failed at revision %d (%v); it runs again in %v", revision, err, backoff)
+			retry, backoff = time.After(backoff), min(2*backoff, retryPauseMax)
+		default:
+			t.logf("the command failed at revision %d (%v); it runs again after the next write, or sooner with --retry", revision, err)
+		}
+	}
 }
 
 // fingerprint identifies the keys and values. With revisions, it also differs after a put of an unchanged value, which
@@ -158,28 +176,24 @@ func fingerprint(kvs []*mvccpb.KeyValue, revisions bool) []byte {
 }
 
 // run runs the command once, and waits for it.
-func (t *trigger) run(ctx context.Context, resp *clientv3.GetResponse) {
+func (t *trigger) run(ctx context.Context, kvs []*mvccpb.KeyValue, revision int64) error {
 	var input bytes.Buffer
-	for _, kv := range resp.Kvs {
+	for _, kv := range kvs {
 		out := cli.Printer{W: &input, JSON: t.scope.Prefix || t.flags.Output == "json" && t.cmd.Flags().Changed("output")}
 		_ = out.Print(rowOf(kv), "%s", kv.Value) // a buffer accepts every write
 	}
-	child := exec.CommandContext(ctx, t.command[0], t.command[1:]...)
+	child := exec.Command(t.command[0], t.command[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = &input, t.cmd.OutOrStdout(), t.cmd.ErrOrStderr()
-	child.Env = append(os.Environ(), fmt.Sprint("HOLDFAST_WATCH_REVISION=", resp.Header.Revision), fmt.Sprint("HOLDFAST_WATCH_COUNT=", len(resp.Kvs)))
+	child.Env = append(os.Environ(), fmt.Sprint("HOLDFAST_WATCH_REVISION=", revision), fmt.Sprint("HOLDFAST_WATCH_COUNT=", len(kvs)))
 	child.WaitDelay = killAfter
-	child.Cancel = func() error {
-		if child.Process.Signal(syscall.SIGTERM) != nil { // Windows has no SIGTERM
-			return child.Process.Kill()
-		}
-		return nil
+	interrupted, err := platform.RunGroup(ctx, child, killAfter)
+	if interrupted {
+		platform.InterruptCallers() // this process gets the signal too, which ends ctx
+		<-ctx.Done()
 	}
-	err := child.Run()
 	t.failed = err != nil && !errors.Is(err, exec.ErrWaitDelay) // a background process of the command may keep the input open
-	t.last = fingerprint(resp.Kvs, t.failed)
-	if t.failed && ctx.Err() == nil {
-		t.logf("the command failed at revision %d (%v); it runs again after the next write", resp.Header.Revision, err)
-	}
+	t.last = fingerprint(kvs, t.failed)
+	return err
 }
 
 func (t *trigger) logf(format string, args ...any) {

@@ -77,6 +77,29 @@ func TestWatchRepeatsAFailedRunAfterAnyWrite(t *testing.T) {
 	await("failed at revision 3")
 }
 
+func TestWatchRetriesWithBackoff(t *testing.T) {
+	c := start(t, "k")
+	t.Chdir(t.TempDir())
+	await := watchWith(t, "watch k --retry", `test -e "$(cat)" && echo applied`)
+	await("revision 2 (exit status 1); it runs again in 2s")
+	must(c.Put(t.Context(), "k", "file"))
+	await("revision 3 (exit status 1); it runs again in 1s")
+	must(0, os.WriteFile("file", nil, 0o600))
+	await("applied")
+}
+
+// A command that reads the store itself may have seen the value in between.
+func TestWatchWithRetryRunsAfterAnUndoneChange(t *testing.T) {
+	c := start(t, "k")
+	t.Chdir(t.TempDir())
+	await := watchWith(t, "watch k --retry", `echo "$(cat) at $HOLDFAST_WATCH_REVISION"; until [ -e gate ]; do sleep .05; done`)
+	await("v at 2")
+	must(c.Put(t.Context(), "k", "other"))
+	must(c.Put(t.Context(), "k", "v"))
+	must(0, os.WriteFile("gate", nil, 0o600))
+	await("v at 4")
+}
+
 func TestWatchWithCommandSurvivesALostQuorum(t *testing.T) {
 	holdfast.Expect(t, "watch k --endpoints "+proc.UnusedAddress(t)+" -- true", cli.ExitUnavailable) // before the first run
 

@@ -1,13 +1,17 @@
 package keys
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 )
 
 // cancelingMember cancels an established watch, as release 0.4 does after a change of credentials.
@@ -25,6 +29,19 @@ func (cancelingMember) Watch(stream pb.Watch_WatchServer) error {
 	}
 	<-stream.Context().Done()
 	return nil
+}
+
+func TestMirrorRejectsEventsOfAnotherHistory(t *testing.T) {
+	put := func(key string, version int64) *mvccpb.Event {
+		return &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: []byte(key), Version: version}}
+	}
+	var m mirror
+	m.replace(nil, 1)
+	must(0, m.apply([]*mvccpb.Event{put("a", 1), put("a", 2)}, 3))
+	err := m.apply([]*mvccpb.Event{put("b", 1), put("a", 2)}, 5)
+	if kvs, revision, _ := m.take(true); !errors.Is(err, keyspace.ErrRewound) || len(kvs) != 1 || revision != 3 {
+		t.Errorf("got %v and %v at revision %d, want ErrRewound and the key of revision 3", err, kvs, revision)
+	}
 }
 
 func TestCanceledWatchIsAnError(t *testing.T) {
