@@ -9,13 +9,15 @@
 //	admin         status, health, member, move-leader, alarm, doctor, support, cert
 //	diagnose      top, du
 //	access        user, role, auth
-//	backup        backup, restore, archive, export, import, check, recover, salvage, set-aside, wal
+//	backup        backup, restore, archive, export, import, check, recover, salvage, set-aside, wal, snapshot
+//	etcdctl       endpoint, defrag
 package ctl
 
 import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -25,6 +27,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/console"
 	"github.com/holdfast-db/holdfast/ctl/internal/coordination"
 	"github.com/holdfast-db/holdfast/ctl/internal/diagnose"
+	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys"
 	"github.com/holdfast-db/holdfast/ctl/internal/kv"
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
@@ -86,7 +89,7 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 		cmdline.Group("Server", serve.Commands()...),
 		cmdline.Group("Keys", append(keys.Commands(), kv.NewCommand(), console.NewCommand())...),
 		cmdline.Group("Coordination", coordination.Commands()...),
-		cmdline.Group("Cluster", append(admin.ClusterCommands(), diagnose.Commands()...)...),
+		cmdline.Group("Cluster", slices.Concat(admin.ClusterCommands(), diagnose.Commands(), etcdctl.Commands())...),
 		cmdline.Group("Access control", access.Commands()...),
 		cmdline.Group("Backup and recovery", backup.Commands()...),
 		more,

@@ -39,9 +39,11 @@ const connectionIntroduction = `
 ## Connection flags
 
 Commands that connect to a cluster share these flags. A flag overrides its ~HOLDFAST_~ variable, and that variable
-overrides etcdctl's ~ETCDCTL_~ variable with the same suffix. Six more variables have no flag: with the suffixes
-~DISCOVERY_SRV~, ~DISCOVERY_SRV_NAME~, ~INSECURE_DISCOVERY~, ~INSECURE_TRANSPORT~, ~KEEPALIVE_TIME~ and ~KEEPALIVE_TIMEOUT~,
-they correspond to etcdctl's flags of those names.
+overrides etcdctl's ~ETCDCTL_~ variable with the same suffix. A repeated ~--endpoints~ adds to the list.
+
+The help omits etcdctl's other connection flags, which work too: ~--discovery-srv~, ~--discovery-srv-name~, ~--insecure-discovery~,
+~--insecure-transport~, ~--keepalive-time~ and ~--keepalive-timeout~, each with a variable such as ~HOLDFAST_DISCOVERY_SRV~, and
+~--max-request-bytes~ and ~--max-recv-bytes~. See also the [commands for etcdctl users](../from-etcd.md#commands-for-etcdctl-users).
 `
 
 // machineDefaults describes the defaults that depend on the machine, by flag name.
@@ -68,6 +70,9 @@ func writeIndex(b *strings.Builder, root *cobra.Command) {
 	b.WriteString(reference.Header("Group", "Command", "Purpose"))
 	previous := ""
 	for _, cmd := range root.Commands() {
+		if cmd.Hidden {
+			continue
+		}
 		group := cmd.GroupID
 		switch group {
 		case previous:

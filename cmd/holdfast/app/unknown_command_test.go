@@ -57,21 +57,29 @@ func TestAdviceForEtcdctlUsers(t *testing.T) {
 		"--endpoints 127.0.0.1:1 get":                       "usage: holdfast get KEY",
 		"--endpoints=127.0.0.1:1 member lst":                "use one of: list",
 		"--insecure-skip-tls-verify --user a:b -w json del": "usage: holdfast del KEY",
-		"--peer-urls http://127.0.0.1:1 member add n":       "before its flags: holdfast member",
+		"--peer-urls http://127.0.0.1:1 member add":         "usage: holdfast member add",
 		"--endpoints 127.0.0.1:1 local":                     "before its flags: holdfast local",
-		"--endpoints 127.0.0.1:1 endpoint health":           `"holdfast health"`,
-		"delete k":          `"holdfast del"`,
-		"snapshot save f":   `"holdfast export FILE"`,
-		"endpoint health":   `"holdfast health"`,
-		"endpoint nonsense": `"holdfast status"`,
-		"compact":           "usage: holdfast compaction REVISION",
-		"txn":               `"etcdctl txn"`,
-		"history /app/x":    `"holdfast kv history KEY"`,
+		"--endpoints 127.0.0.1:1 txn":                       `"etcdctl txn"`,
+		"delete k":                                          `"holdfast del"`,
+		"snap sa":                                           "usage: holdfast snapshot save FILE",
+		"member re n1":                                      "use one of: list",
+		"endpoint nonsense":                                 "use one of: status",
+		"compact":                                           "usage: holdfast compaction REVISION",
+		"txn":                                               `"etcdctl txn"`,
+		"history /app/x":                                    `"holdfast kv history KEY"`,
 	} {
 		wantUsageError(t, args, want)
 	}
 	if err := execute([]string{"--nmae", "local"}); err == nil || strings.Contains(err.Error(), "before its flags") {
 		t.Errorf("a flag's value was taken for a command: %v", err)
+	}
+}
+
+func TestServerFlagValuesAreNotCommands(t *testing.T) {
+	for _, args := range []string{"--name get", "-wal-dir snapshot", "--force-new-cluster --name m", "--discovery-srv user --data-dir lock", "--max-request-bytes 9 -name p"} {
+		if err := execute(strings.Fields(args + " --log-level loud")); err == nil || cli.ExitCode(err) != cli.ExitConfig {
+			t.Errorf("holdfast %s: %v; want the server's refusal of the configuration", args, err)
+		}
 	}
 }
 

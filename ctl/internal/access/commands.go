@@ -48,6 +48,9 @@ func (s subcommand) addTo(parent *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if s.prepare != nil && readsNewPassword(cmd, args) {
+			f.ReserveInput()
+		}
 		config, err := f.Config(cmd.Context())
 		if err == nil && s.prepare != nil {
 			err = s.prepare(args)

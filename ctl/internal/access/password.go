@@ -3,10 +3,10 @@ package access
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -21,6 +21,12 @@ type newCredentials struct {
 
 // passwordBytesMax is the limit of bcrypt, with which members hash passwords.
 const passwordBytesMax = 72
+
+// readsNewPassword reports whether the command line of "user add" or "user passwd" lacks the new password.
+func readsNewPassword(cmd *cobra.Command, args []string) bool {
+	return cmd.Name() == "passwd" ||
+		cmd.Name() == "add" && !strings.Contains(args[0], ":") && !cmd.Flags().Changed("new-user-password") && !cmd.Flags().Changed("no-password")
+}
 
 func (u *newCredentials) readForAdd(args []string) error {
 	name, password, inArgument := strings.Cut(args[0], ":")
@@ -41,7 +47,7 @@ func (u *newCredentials) readForChange(args []string) (err error) {
 	if u.name = args[0]; u.interactive && term.IsTerminal(int(os.Stdin.Fd())) {
 		u.password, err = askTwice(cli.Visible(u.name))
 	} else {
-		u.password, err = readLine(os.Stdin)
+		u.password, err = conn.ReadPassword(os.Stdin, passwordBytesMax)
 	}
 	if err != nil {
 		return err
@@ -72,20 +78,4 @@ func askTwice(name string) (string, error) {
 		err = errors.New("the passwords differ, so nothing was changed: run the command again")
 	}
 	return password, err
-}
-
-// readLine reads byte by byte, so that the following lines remain for a script's next command. It stops early in a
-// line that is too long for a password.
-func readLine(r io.Reader) (string, error) {
-	var line []byte
-	for b := make([]byte, 1); len(line) <= passwordBytesMax+len("\r"); line = append(line, b[0]) {
-		_, err := io.ReadFull(r, b)
-		if err != nil && !errors.Is(err, io.EOF) {
-			return "", fmt.Errorf("reading the password from standard input: %w", err)
-		}
-		if err != nil || b[0] == '\n' {
-			break
-		}
-	}
-	return strings.TrimSuffix(string(line), "\r"), nil
 }

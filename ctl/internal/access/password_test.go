@@ -4,6 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
 func TestPasswordIsOneWholeLine(t *testing.T) {
@@ -15,7 +17,7 @@ func TestPasswordIsOneWholeLine(t *testing.T) {
 		{longest + "\rxxx", longest + "\rx", "xx"}, // still too long, and not cut to a valid password
 	} {
 		r := strings.NewReader(c.input)
-		password, err := readLine(r)
+		password, err := conn.ReadPassword(r, passwordBytesMax)
 		if rest, _ := io.ReadAll(r); err != nil || [2]string{password, string(rest)} != [2]string{c.password, c.rest} {
 			t.Errorf("%q: got %q before %q (%v), want %q before %q", c.input, password, rest, err, c.password, c.rest)
 		}

@@ -98,7 +98,7 @@ func (f *memberFlags) settings(cmd *cobra.Command, args []string) (*options.Set,
 	if err := set.Parse(args, os.Environ()); err != nil {
 		return nil, cli.ExitWith(cli.ExitConfig, err)
 	}
-	if !cmd.Flags().Changed("endpoints") && conn.FromEnv("ENDPOINTS") == "" {
+	if !cmd.Flags().Changed("endpoints") && !cmd.Flags().Changed("discovery-srv") && conn.FromEnv("ENDPOINTS") == "" {
 		f.Endpoints, f.FromDNS.Domain = set.Config.AdvertiseClientURLs, ""
 		borrowTLS(&f.TLS, set.Config.ClientTLS, set.Config.PeerTLS)
 	}

@@ -19,6 +19,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -67,9 +68,10 @@ func newMemberList() *cobra.Command {
 		Args: cobra.NoArgs,
 	}
 	f.Bind(cmd)
+	consistency := etcdctl.Consistency(cmd.Flags())
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) error {
 		return change(cmd, &f, func(ctx context.Context, c *clientv3.Client, out *cli.Printer) error {
-			list, err := c.MemberList(ctx)
+			list, err := c.MemberList(ctx, *consistency...)
 			if err != nil {
 				return err
 			}

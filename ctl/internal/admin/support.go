@@ -43,6 +43,7 @@ func newSupport() *cobra.Command {
 		Args: cobra.ArbitraryArgs,
 	}
 	f.bind(cmd)
+	f.ReserveInput() // for --log
 	cmd.Flags().StringVar(&file, "file", "", "file to create (default holdfast-support-TIME.tar.gz)")
 	cmd.Flags().StringSliceVar(&logs, "log", nil, "log files to add; - is standard input")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {

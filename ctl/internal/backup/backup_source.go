@@ -69,9 +69,9 @@ func saveFrom(ctx context.Context, f *conn.ClientFlags, config clientv3.Config, 
 	if !source.current && !acceptStale {
 		return source, api.ErrDataDirRemoved
 	}
-	_, lineage, err := export(s.Context, s.Client, file, f.Timeout)
-	if lineage != 0 {
-		source.history.Lineage = fmt.Sprintf("%x", lineage)
+	got, err := export(s.Context, s.Client, file, f.Timeout, false)
+	if got.lineage != 0 {
+		source.history.Lineage = fmt.Sprintf("%x", got.lineage)
 	}
 	return source, s.Explain(err)
 }

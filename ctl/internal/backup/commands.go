@@ -1,5 +1,5 @@
 // Package backup implements the commands for backup and recovery: backup, restore, archive, export, import,
-// check, recover, salvage, set-aside and wal. The procedures that change a data directory are in
+// check, recover, salvage, set-aside, wal and snapshot. The procedures that change a data directory are in
 // package server; this package parses flags, prints results and rotates backups.
 package backup
 
@@ -7,5 +7,5 @@ import "github.com/spf13/cobra"
 
 // Commands returns the commands for backup and recovery.
 func Commands() []*cobra.Command {
-	return []*cobra.Command{newBackup(), newRestore(), newArchive(), newExport(), newImport(), newCheck(), newRecover(), newSalvage(), newSetAside(), newWAL()}
+	return []*cobra.Command{newBackup(), newRestore(), newArchive(), newExport(), newImport(), newCheck(), newRecover(), newSalvage(), newSetAside(), newWAL(), newSnapshot()}
 }

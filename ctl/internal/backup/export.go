@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -37,30 +38,41 @@ FILE appears only after the snapshot is complete, verified and synced to disk.`,
 	}
 	f.Bind(cmd)
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		s, err := f.Open(cmd.Context())
+		got, err := connectAndExport(cmd.Context(), &f.Flags, args[0], false)
 		if err != nil {
 			return err
 		}
-		defer s.Close()
-		n, _, err := export(s.Context, s.Client, args[0], f.Timeout)
-		err = s.Explain(err)
-		if errors.Is(err, context.DeadlineExceeded) {
-			return fmt.Errorf("received nothing from %s for %v: %w", f.Endpoints, f.Timeout, err)
-		}
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(cmd.OutOrStdout(), "saved %d bytes to %s\n", n, args[0])
+		fmt.Fprintf(cmd.OutOrStdout(), "saved %d bytes to %s\n", got.bytes, args[0])
 		return nil
 	})
 	return cmd
 }
 
+func connectAndExport(ctx context.Context, f *conn.Flags, path string, replace bool) (exported, error) {
+	s, err := f.Open(ctx)
+	if err != nil {
+		return exported{}, err
+	}
+	defer s.Close()
+	got, err := export(s.Context, s.Client, path, f.Timeout, replace)
+	if err = s.Explain(err); errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("received nothing from %s for %v: %w", f.Endpoints, f.Timeout, err)
+	}
+	return got, err
+}
+
+// exported describes a saved snapshot.
+type exported struct {
+	bytes   int64
+	lineage uint64 // 0 if the member reports none
+	version string // the member's storage version, if reported
+}
+
 // export writes to path.part and renames that when it is complete. A snapshot may take
-// any time, but its next bytes only the timeout. lineage is 0 if the member reports none.
-func export(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration) (n int64, lineage uint64, err error) {
-	if _, err := os.Stat(path); err == nil {
-		return 0, 0, fmt.Errorf("%s already exists", path)
+// any time, but its next bytes only the timeout. replace permits a regular file at path.
+func export(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration, replace bool) (got exported, err error) {
+	if info, err := os.Stat(path); err == nil && (!replace || !info.Mode().IsRegular()) {
+		return got, fmt.Errorf("%s already exists", path)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -74,17 +86,18 @@ func export(ctx context.Context, c *clientv3.Client, path string, timeout time.D
 	// The client's own Snapshot method hides the response headers.
 	stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, grpc.WaitForReady(true))
 	if err != nil {
-		return 0, 0, clientv3.ContextError(ctx, err)
+		return got, clientv3.ContextError(ctx, err)
 	}
 	part := path + ".part"
 	file, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return 0, 0, err
+		return got, err
 	}
-	n, err = receiveSnapshot(file, func() (*pb.SnapshotResponse, error) {
+	got.bytes, err = receiveSnapshot(file, func() (*pb.SnapshotResponse, error) {
 		silence.Reset(timeout)
 		defer silence.Stop()
 		chunk, err := stream.Recv()
+		got.version = cmp.Or(chunk.GetVersion(), got.version)
 		return chunk, clientv3.ContextError(ctx, err)
 	})
 	if err == nil {
@@ -94,10 +107,11 @@ func export(ctx context.Context, c *clientv3.Client, path string, timeout time.D
 		err = os.Rename(part, path)
 	}
 	if err != nil {
-		return 0, 0, errors.Join(err, os.Remove(part))
+		return got, errors.Join(err, os.Remove(part))
 	}
 	header, err := stream.Header()
-	return n, api.LineageOf(header), errors.Join(err, disk.OS{}.SyncDir(filepath.Dir(path)))
+	got.lineage = api.LineageOf(header)
+	return got, errors.Join(err, disk.OS{}.SyncDir(filepath.Dir(path)))
 }
 
 // receiveSnapshot writes all chunks to file, and checks the SHA-256 at their end.

@@ -78,6 +78,7 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 		return err
 	}
 	if len(command) > 0 {
+		h.ReserveInput()
 		if _, err := exec.LookPath(command[0]); err != nil {
 			return startError(err)
 		}

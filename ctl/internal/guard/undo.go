@@ -30,6 +30,9 @@ func connection(cmd *cobra.Command, f *conn.Flags) (words []string) {
 			words = append(words, "--"+name, value)
 		}
 	}
+	if f.TLS.Always {
+		words = append(words, "--insecure-transport=false")
+	}
 	if f.TLS.Insecure {
 		words = append(words, "--insecure-skip-tls-verify")
 	}

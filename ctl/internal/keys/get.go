@@ -16,10 +16,15 @@ const binaryHelp = `
 In JSON, a key or value that isn't UTF-8 text also has the field key_base64 or value_base64,
 with the exact bytes. The field lease_id has a key's lease in the form that "holdfast lease" takes.`
 
+type getFlags struct {
+	conn.ClientFlags
+	etcdctlGet
+	prefix, keys, raw bool
+	revision, limit   int64
+}
+
 func newGet() *cobra.Command {
-	var f conn.ClientFlags
-	var prefix, keys, raw bool
-	var revision, limit int64
+	var f getFlags
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key, or of all keys with a prefix",
@@ -30,46 +35,59 @@ unless you pass --raw.` + binaryHelp,
   holdfast get --prefix /services/ -o json
   holdfast get greeting --revision 2   # the value at revision 2`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if raw && (prefix || keys || f.Output == "json" && cmd.Flags().Changed("output")) {
-				return errors.New("--raw prints only the bytes of one value: omit --prefix, --keys-only and -o json, or omit --raw")
+			if f.raw && (f.prefix || f.keys || f.fromKey || f.countOnly || len(args) == 2 || f.Output == "json" && cmd.Flags().Changed("output")) {
+				return errors.New("--raw prints only the bytes of one value: omit a range, --prefix, --keys-only and -o json, or omit --raw")
+			}
+			if len(args) == 2 { // a range, as in etcdctl
+				return nil
 			}
 			return oneKey(cmd, args)
 		},
+		RunE: cli.Run(f.run),
 	}
 	f.Bind(cmd)
-	cmd.Flags().BoolVar(&prefix, "prefix", false, "print all keys that begin with KEY, with their values")
-	cmd.Flags().BoolVar(&keys, "keys-only", false, "print keys without values")
-	cmd.Flags().BoolVar(&raw, "raw", false, "print the exact bytes of the value, without a newline")
-	cmd.Flags().Int64Var(&revision, "revision", 0, "read at this revision (0: the latest)")
-	cmd.Flags().Int64Var(&limit, "limit", 0, "maximum number of keys to print (0: all)")
-	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
-		if err != nil {
-			return err
-		}
-		opts := []clientv3.OpOption{clientv3.WithRev(revision), clientv3.WithLimit(limit)}
-		if prefix {
-			opts = append(opts, clientv3.WithPrefix())
-		}
-		if keys {
-			opts = append(opts, clientv3.WithKeysOnly())
-		}
-		return f.With(cmd.Context(), func(ctx context.Context, c *clientv3.Client) error {
-			resp, err := c.Get(ctx, args[0], opts...)
-			if err != nil {
-				return err
-			}
-			if len(resp.Kvs) == 0 && !prefix && revision == 0 {
-				return notFound(ctx, c, args[0], "run holdfast ls %[1]s, or holdfast get --prefix %[1]s")
-			}
-			if raw && len(resp.Kvs) > 0 {
-				_, err := out.W.Write(resp.Kvs[0].Value)
-				return err
-			}
-			return printKVs(out, resp, prefix, keys)
-		})
-	})
+	cmd.Flags().BoolVar(&f.prefix, "prefix", false, "print all keys that begin with KEY, with their values")
+	cmd.Flags().BoolVar(&f.keys, "keys-only", false, "print keys without values")
+	cmd.Flags().BoolVar(&f.raw, "raw", false, "print the exact bytes of the value, without a newline")
+	cmd.Flags().Int64Var(&f.revision, "revision", 0, "read at this revision (0: the latest)")
+	cmd.Flags().Int64Var(&f.limit, "limit", 0, "maximum number of keys to print (0: all)")
+	cmd.Flags().AddFlagSet(f.flags())
 	return cmd
+}
+
+func (f *getFlags) run(cmd *cobra.Command, args []string) error {
+	fields := f.Output == "fields"
+	out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
+	if err != nil && !fields {
+		return err
+	}
+	opts, err := f.options(args, f.prefix, f.Output)
+	if err != nil {
+		return cli.ExitWith(cli.ExitUsage, err)
+	}
+	opts = append(opts, clientv3.WithRev(f.revision), clientv3.WithLimit(f.limit))
+	if f.prefix {
+		opts = append(opts, clientv3.WithPrefix())
+	}
+	if f.keys {
+		opts = append(opts, clientv3.WithKeysOnly())
+	}
+	several := f.prefix || f.fromKey || len(args) == 2
+	return f.With(cmd.Context(), func(ctx context.Context, c *clientv3.Client) error {
+		resp, err := c.Get(ctx, args[0], opts...)
+		switch {
+		case err != nil:
+			return err
+		case f.raw && len(resp.Kvs) > 0:
+			_, err := cmd.OutOrStdout().Write(resp.Kvs[0].Value)
+			return err
+		case !f.raw && (fields || f.valueOnly):
+			return f.print(cmd.OutOrStdout(), resp)
+		case len(resp.Kvs) == 0 && !several && f.revision == 0:
+			return notFound(ctx, c, args[0], "run holdfast ls %[1]s, or holdfast get --prefix %[1]s")
+		}
+		return printKVs(out, resp, several, f.keys)
+	})
 }
 
 func printKVs(out *cli.Printer, resp *clientv3.GetResponse, names, keysOnly bool) error {

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +90,8 @@ func (f *putFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	config.MaxCallSendMsgSize = math.MaxInt32 // only the server's limit applies
+	// By default only the server's limit applies. The client refuses a lower limit for responses than for requests.
+	config.MaxCallSendMsgSize, config.MaxCallRecvMsgSize = cmp.Or(config.MaxCallSendMsgSize, math.MaxInt32), 0
 	f.compareRevision = cmd.Flags().Changed("if-revision")
 	return f.WithConfig(cmd.Context(), config, func(ctx context.Context, c *clientv3.Client) error {
 		write := f.put

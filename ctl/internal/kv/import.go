@@ -97,6 +97,9 @@ func (f *importFlags) importFile(cmd *cobra.Command, name string) error {
 	if prune != nil {
 		t.keys = keyspace.Selection{*prune}
 	}
+	if t.piped {
+		f.ReserveInput()
+	}
 	return f.run(cmd, t, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
 		p, err := s.PlanImport(ctx, file.Entries, prune, f.leased)
 		if err == nil && prune != nil {

@@ -3,7 +3,6 @@
 package cmdline
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,36 +26,9 @@ func WithDefaultCommand(args []string) []string {
 	return args
 }
 
-// commandFirst moves a client's flags from before its command, where scripts for etcdctl have them, to after the
-// command. The server shares no flag with the clients, so a server's command line stays unchanged.
-func commandFirst(root *cobra.Command, args []string) []string {
-	shared, n := subcommand(root, "get").Flags(), 0
-	for n < len(args) && strings.HasPrefix(args[n], "-") {
-		name, _, hasValue := strings.Cut(strings.TrimLeft(args[n], "-"), "=")
-		flag := shared.Lookup(name)
-		if len(name) == 1 {
-			flag = shared.ShorthandLookup(name)
-		}
-		if flag == nil {
-			return args
-		}
-		if n++; !hasValue && flag.NoOptDefVal == "" {
-			n++
-		}
-	}
-	if n == 0 || n >= len(args) {
-		return args
-	}
-	cmd, rest, err := root.Find(args[n:])
-	if err != nil || cmd.Flags().Lookup("endpoints") == nil && !cmd.HasSubCommands() || cmd == root {
-		return args
-	}
-	return slices.Concat(strings.Fields(cmd.CommandPath())[1:], args[:n], rest)
-}
-
 // Execute runs the command that args name.
 func Execute(root *cobra.Command, args []string) error {
-	args = commandFirst(root, args)
+	args = fromEtcdctl(root, args)
 	full := WithDefaultCommand(args)
 	if err := CheckCommand(root, full); err != nil {
 		return err

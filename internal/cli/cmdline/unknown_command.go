@@ -3,6 +3,7 @@ package cmdline
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -12,21 +13,16 @@ import (
 
 // equivalents maps commands that users know from etcd's tools to the advice for each.
 var equivalents = map[string]string{
-	"defrag":           `skip this step: Holdfast needs no defragmentation, because "holdfast compaction" frees the space`,
-	"endpoint":         `use "holdfast status" or "holdfast health"`,
-	"endpoint health":  `use "holdfast health"`,
-	"endpoint status":  `use "holdfast status"`,
-	"endpoint hashkv":  `use "etcdctl endpoint hashkv", which works with Holdfast`,
-	"snapshot":         `use "holdfast backup", "holdfast export" or "holdfast restore"`,
-	"snapshot save":    `use "holdfast export FILE", or "holdfast backup DIR" for rotated backups`,
-	"snapshot restore": `use "holdfast restore FILE"`,
+	"txn":             `use "etcdctl txn", which works with Holdfast`,
+	"make-mirror":     `use "etcdctl make-mirror", which works with Holdfast`,
+	"downgrade":       "use the rollback procedure in docs/upgrade.md",
+	"options":         `use "holdfast get --help", which lists the connection flags`,
+	"check perf":      `use "holdfast bench kv", or "etcdctl check perf", which works with Holdfast`,
+	"check datascale": `use "holdfast bench load"`,
 }
 
 // synonyms maps the names that other tools use to the commands for keys.
 var synonyms = map[string]string{"delete": "del", "rm": "del", "remove": "del", "set": "put", "cat": "get", "list": "ls"}
-
-// etcdctlOnly lists the commands of etcdctl that holdfast has no equivalent for.
-var etcdctlOnly = []string{"make-mirror", "txn"}
 
 // laboratory lists the commands that holdfast has and holdfastd lacks.
 var laboratory = []string{"sim", "explore", "lab", "torture", "history", "bench"}
@@ -37,6 +33,14 @@ func CheckCommand(root *cobra.Command, args []string) error {
 	root.InitDefaultCompletionCmd(args...)
 	cmd, rest, _ := root.Find(args)
 	words := operands(cmd.Flags(), rest)
+	if cmd == subcommand(root, "check") {
+		words = operands(subcommand(root, "get").Flags(), rest)
+		if advice, ok := equivalents["check "+strings.Join(words, " ")]; ok {
+			if _, err := os.Stat(words[0]); err != nil {
+				return fmt.Errorf("there is no data directory %q to check; for a benchmark, %s", words[0], advice)
+			}
+		}
+	}
 	switch {
 	case len(words) == 0, !cmd.HasSubCommands(), subcommand(cmd, words[0]) != nil:
 		return nil
@@ -94,14 +98,6 @@ func misplaced(cmd *cobra.Command, words []string) string {
 
 // equivalent returns the advice for the unknown command that words begin with, or "".
 func equivalent(words []string) string {
-	if len(words) > 1 {
-		if advice, ok := equivalents[words[0]+" "+words[1]]; ok {
-			return advice
-		}
-	}
-	if slices.Contains(etcdctlOnly, words[0]) {
-		return fmt.Sprintf(`use "etcdctl %s", which works with Holdfast`, words[0])
-	}
 	if slices.Contains(laboratory, words[0]) {
 		return fmt.Sprintf(`install the full program, holdfast, and run "holdfast %s"`, words[0])
 	}

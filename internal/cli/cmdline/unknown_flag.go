@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -48,15 +49,27 @@ var intendedFlags = map[string][]string{
 	"f": {"yes"}, "force": {"yes"},
 }
 
-// etcdctlFlags maps a command and a flag that only etcdctl has to the alternative.
+// etcdctlFlags maps a flag that only etcdctl has, with its command unless all commands have the flag, to the alternative.
 var etcdctlFlags = map[string]string{
-	"etcdctl get --print-value-only": "without --prefix, get prints only the value; with --prefix, use -o json | jq -r .value",
-	"etcdctl get --count-only":       "to count keys, use --prefix --keys-only -o json | wc -l",
-	"etcdctl get --from-key":         rangeAdvice,
-	"etcdctl del --from-key":         rangeAdvice,
+	"hex":                             "use etcdctl, or -o json, which has binary data in base64",
+	"etcdctl get --stream":            `use "holdfast kv export", which reads in pages`,
+	"etcdctl put --prev-kv":           previousAdvice,
+	"etcdctl put --ignore-value":      "use etcdctl, or pass the value",
+	"etcdctl put --ignore-lease":      "use --lease with the key's lease",
+	"etcdctl del --prev-kv":           previousAdvice,
+	"etcdctl del --from-key":          rangeAdvice,
+	"etcdctl del --range":             rangeAdvice,
+	"etcdctl watch --prev-kv":         previousAdvice,
+	"etcdctl watch --progress-notify": "use etcdctl",
+	"etcdctl watch --interactive":     interactiveAdvice,
+	"etcdctl watch --i":               interactiveAdvice,
 }
 
-const rangeAdvice = "use --prefix, or etcdctl for any other range"
+const (
+	rangeAdvice       = "use --prefix, or etcdctl for any other range"
+	previousAdvice    = `use "holdfast kv history KEY" for previous values`
+	interactiveAdvice = "use one command for each key or prefix"
+)
 
 // explainFlag adds the likely correction to the error for an unknown flag.
 func explainFlag(cmd *cobra.Command, err error) error {
@@ -65,7 +78,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		return err
 	}
 	name, short := unknown.GetSpecifiedName(), unknown.GetSpecifiedShortnames()
-	if advice, ok := etcdctlFlags["etcdctl "+cmd.Name()+" --"+name]; ok {
+	if advice := cmp.Or(etcdctlFlags["etcdctl "+cmd.Name()+" --"+name], etcdctlFlags[name]); advice != "" {
 		return fmt.Errorf("%w; %s", err, advice)
 	}
 	for _, meant := range intendedFlags[name] {

@@ -33,6 +33,8 @@ type Flags struct {
 	login                LoginFlags
 	Misread              error       // a variable that can't be read
 	given                *pflag.Flag // --endpoints
+
+	sendBytesMax, recvBytesMax int // 0: the client's defaults
 }
 
 // Bind adds the flags to cmd, with defaults from the environment.
@@ -44,8 +46,42 @@ func (f *Flags) Bind(cmd *cobra.Command) {
 	f.keepAlive.within = f.duration("KEEPALIVE_TIMEOUT", keepAliveWithin)
 	f.TLS.bind(cmd)
 	f.TLS.Insecure = f.boolean("INSECURE_SKIP_TLS_VERIFY", false)
-	f.TLS.always = !f.boolean("INSECURE_TRANSPORT", true)
+	f.TLS.Always = !f.boolean("INSECURE_TRANSPORT", true)
 	f.login.bind(cmd)
+	cmd.Flags().AddFlagSet(f.etcdctlFlags())
+}
+
+// etcdctlFlags returns etcdctl's other connection flags, which the help omits.
+func (f *Flags) etcdctlFlags() *pflag.FlagSet {
+	flags := new(pflag.FlagSet)
+	flags.DurationVar(&f.keepAlive.every, "keepalive-time", f.keepAlive.every, "")
+	flags.DurationVar(&f.keepAlive.within, "keepalive-timeout", f.keepAlive.within, "")
+	flags.StringVarP(&f.FromDNS.Domain, "discovery-srv", "d", f.FromDNS.Domain, "")
+	flags.StringVar(&f.FromDNS.name, "discovery-srv-name", FromEnv("DISCOVERY_SRV_NAME"), "")
+	flags.BoolVar(&f.FromDNS.insecure, "insecure-discovery", f.boolean("INSECURE_DISCOVERY", true), "")
+	flags.IntVar(&f.sendBytesMax, "max-request-bytes", 0, "")
+	flags.IntVar(&f.recvBytesMax, "max-recv-bytes", 0, "")
+	flags.Bool("debug", false, "") // no effect: a failed connection is always diagnosed
+	flags.BoolFunc("insecure-transport", "", func(text string) error {
+		insecure, err := strconv.ParseBool(text)
+		f.TLS.Always = !insecure
+		return err
+	})
+	flags.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true })
+	return flags
+}
+
+// endpointList is the value of --endpoints. A repeated flag adds to the list.
+type endpointList struct {
+	pflag.Value
+	flag *pflag.Flag
+}
+
+func (l endpointList) Set(text string) error {
+	if l.flag.Changed {
+		text = l.String() + "," + text
+	}
+	return l.Value.Set(text)
 }
 
 // ClientFlags are the flags of each command that is a client of a cluster.
@@ -64,12 +100,13 @@ func (f *Flags) bindEndpoints(cmd *cobra.Command) {
 	preset := cmp.Or(FromEnv("ENDPOINTS"), "127.0.0.1:2379")
 	cmd.Flags().StringVar(&f.Endpoints, "endpoints", preset, "comma-separated member endpoints ($HOLDFAST_ENDPOINTS)")
 	if os.Getenv("HOLDFAST_ENDPOINTS") == "" || os.Getenv("HOLDFAST_DISCOVERY_SRV") != "" { // else that wins over etcdctl's variables
-		f.FromDNS = DiscoveryFlags{FromEnv("DISCOVERY_SRV"), FromEnv("DISCOVERY_SRV_NAME"), f.boolean("INSECURE_DISCOVERY", true)}
+		f.FromDNS.Domain = FromEnv("DISCOVERY_SRV")
 	}
 	f.given = cmd.Flags().Lookup("endpoints")
+	f.given.Value = endpointList{f.given.Value, f.given}
 }
 
-// Discover looks up the endpoints in DNS if a variable names a domain and --endpoints is not given.
+// Discover looks up the endpoints in DNS if a domain is set and --endpoints is not given.
 func (f *Flags) Discover(ctx context.Context) error {
 	if f.FromDNS.Domain == "" || f.given.Changed {
 		return nil
@@ -81,7 +118,7 @@ func (f *Flags) Discover(ctx context.Context) error {
 		err = errors.New("no discovered endpoint has a valid certificate for the domain")
 	}
 	if err != nil {
-		return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("$HOLDFAST_DISCOVERY_SRV or $ETCDCTL_DISCOVERY_SRV=%s: %w; use --endpoints to bypass DNS discovery", f.FromDNS.Domain, err))
+		return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("--discovery-srv, $HOLDFAST_DISCOVERY_SRV or $ETCDCTL_DISCOVERY_SRV=%s: %w; use --endpoints to bypass DNS discovery", f.FromDNS.Domain, err))
 	}
 	var list []string
 	for _, e := range found {
@@ -145,6 +182,7 @@ func (f *Flags) Config(ctx context.Context) (clientv3.Config, error) {
 		TLS: secure, Endpoints: f.Members(), DialTimeout: cmp.Or(f.dialTimeout, f.Timeout),
 		Username: user, Password: password, Token: f.login.token,
 		DialKeepAliveTime: f.keepAlive.every, DialKeepAliveTimeout: f.keepAlive.within,
+		MaxCallSendMsgSize: f.sendBytesMax, MaxCallRecvMsgSize: f.recvBytesMax,
 		DialOptions: []grpc.DialOption{tryOtherMembers(len(f.Members())), UserAgent},
 		Logger:      zap.NewNop(), // the returned error says what went wrong
 	}, err

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -19,7 +21,12 @@ import (
 // as a default.
 type LoginFlags struct {
 	user, password, token string
+	piped                 string // the password from standard input, which can be read only once
+	inputReserved         bool
 }
+
+// ReserveInput keeps a login from reading its password from standard input, which has the command's own data.
+func (f *Flags) ReserveInput() { f.login.inputReserved = true }
 
 func (f *LoginFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.user, "user", "", "user to log in as, NAME[:PASSWORD]; prompts for a missing password ($HOLDFAST_USER)")
@@ -50,9 +57,39 @@ func (f *LoginFlags) resolve() (name, password string, err error) {
 	}
 	name, inText, _ := strings.Cut(text, ":")
 	if password = cmp.Or(f.password, inText, preset); password == "" {
-		password, err = askPassword(name)
+		password, err = f.missingPassword(name)
 	}
 	return name, password, err
+}
+
+// missingPassword reads a line from a pipe or a file, as etcdctl does, or else asks on the terminal.
+func (f *LoginFlags) missingPassword(name string) (_ string, err error) {
+	const bytesMax = 4096
+	if f.piped == "" && !f.inputReserved && !cli.IsTerminal(os.Stdin) {
+		notice := time.AfterFunc(time.Second, func() { fmt.Fprintf(os.Stderr, "Waiting for the password of %s on standard input\n", name) })
+		f.piped, err = ReadPassword(os.Stdin, bytesMax)
+		notice.Stop()
+	}
+	if f.piped != "" || err != nil {
+		return f.piped, err
+	}
+	return askPassword(name)
+}
+
+// ReadPassword reads byte by byte, so that the following lines remain for a script's next command. It stops early in a
+// line that is longer than bytesMax.
+func ReadPassword(r io.Reader, bytesMax int) (string, error) {
+	var line []byte
+	for b := make([]byte, 1); len(line) <= bytesMax+len("\r"); line = append(line, b[0]) {
+		_, err := io.ReadFull(r, b)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return "", fmt.Errorf("reading the password from standard input: %w", err)
+		}
+		if err != nil || b[0] == '\n' {
+			break
+		}
+	}
+	return strings.TrimSuffix(string(line), "\r"), nil
 }
 
 // askPassword asks on the terminal, since standard input may be the value to put.

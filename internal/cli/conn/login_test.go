@@ -1,6 +1,9 @@
 package conn
 
 import (
+	"fmt"
+	"io"
+	"os"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -39,5 +42,26 @@ func TestWhoLogsIn(t *testing.T) {
 	}
 	if _, _, err := (&LoginFlags{password: "b"}).resolve(); cli.ExitCode(err) != cli.ExitUsage {
 		t.Errorf("a password without a user: %v", err)
+	}
+}
+
+func TestPipedPasswordIsReadOnce(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	fmt.Fprint(w, "two words\nrest")
+	w.Close()
+	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
+	os.Stdin = r
+	f := LoginFlags{user: "ann"}
+	for range 2 {
+		if _, password, err := f.resolve(); password != "two words" || err != nil {
+			t.Fatalf("got %q and %v, want the first line", password, err)
+		}
+	}
+	if rest, _ := io.ReadAll(r); string(rest) != "rest" {
+		t.Errorf("%q remains, want the second line", rest)
 	}
 }

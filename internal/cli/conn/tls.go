@@ -18,7 +18,7 @@ import (
 type TLSFlags struct {
 	CACert, Cert, Key string
 	Insecure          bool
-	always            bool // also to endpoints without a scheme
+	Always            bool // also to endpoints without a scheme
 	System            bool // trust the system's CAs in addition to CACert
 }
 

@@ -28,6 +28,7 @@ role grant-permission app read motd
 role grant-permission app read "" --prefix
 ! role grant-permission app write z a
 ! role grant-permission app write a --prefix --from-key
+role grant app read abbreviated
 role get app
 role get app -w json
 role revoke-permission app "" --prefix
@@ -40,6 +41,11 @@ auth enable
 --user root:pw auth status
 --user root:pw user list
 --user root:pw role list
+--user root role list <pw
+! --user root role list <wrong
+--user root user add eve:e <pw
+--user root:pw --insecure-transport=true --keepalive-time 10s --keepalive-timeout=1m --debug=false user list
+! --user root:pw --max-recv-bytes 1 user list
 --user root:pw user get cert
 --user root:pw user get bob -w json
 --user root:pw user get root --detail
@@ -56,7 +62,7 @@ auth enable
 user revoke-role bob app
 ! user revoke-role bob app
 role delete app
-user delete bob
+user del bob
 user list
 alarm list
 alarm disarm
@@ -98,7 +104,7 @@ func administer(t *testing.T, program string) (outputs []string) {
 		if (err != nil) != fails {
 			t.Errorf("%s %s: got the error %v, want a failure: %t\n%s", program, command, err, fails, &stderr)
 		}
-		outputs = append(outputs, clusterSpecific.ReplaceAllString(string(out), "ID "))
+		outputs = append(outputs, clusterSpecific.ReplaceAllString(strings.TrimPrefix(string(out), "Password: \n"), "ID ")) // without etcdctl's prompt
 	}
 	return outputs
 }
