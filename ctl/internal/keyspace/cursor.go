@@ -73,9 +73,10 @@ func (c *Cursor) Watch(ctx context.Context, deliver func(events []*mvccpb.Event,
 		return clientv3.ContextError(ctx, err)
 	}
 	key, end := c.Scope.Bounds()
-	create := &pb.WatchCreateRequest{Key: []byte(key), RangeEnd: []byte(end), StartRevision: c.Next}
+	// Progress is never requested: older releases of etcd respond ahead of events, and their proxy panics.
+	create := &pb.WatchCreateRequest{Key: []byte(key), RangeEnd: []byte(end), StartRevision: c.Next, ProgressNotify: true}
 	_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}) // Recv returns the stream's error
-	go func() { cancel(c.monitor(ctx, stream)) }()
+	go func() { cancel(c.monitor(ctx)) }()
 	for err == nil {
 		var resp *pb.WatchResponse
 		switch resp, err = stream.Recv(); {
@@ -89,7 +90,8 @@ func (c *Cursor) Watch(ctx context.Context, deliver func(events []*mvccpb.Event,
 		case resp.Created:
 			c.Next = cmp.Or(c.Next, resp.Header.GetRevision()+1)
 			c.seen.Store(&observation{revision: resp.Header.GetRevision()})
-		case len(resp.Events) == 0: // the cursor stays, because older releases of etcd report progress ahead of events
+		case len(resp.Events) == 0:
+			c.advance(resp.Header.GetRevision())
 			err = deliver(nil, resp.Header.GetRevision())
 		default:
 			last := resp.Events[len(resp.Events)-1]
@@ -104,8 +106,16 @@ func (c *Cursor) Watch(ctx context.Context, deliver func(events []*mvccpb.Event,
 	return clientv3.ContextError(ctx, err)
 }
 
-// monitor verifies the cursor and requests progress, until ctx ends or the result is ErrRewound.
-func (c *Cursor) monitor(ctx context.Context, stream pb.Watch_WatchClient) error {
+// advance moves the cursor past revisions without events, so that an idle watch can resume after their compaction.
+func (c *Cursor) advance(revision int64) {
+	if seen := c.seen.Load(); seen != nil && revision >= c.Next {
+		c.Next = revision + 1
+		c.seen.Store(&observation{revision, seen.newest})
+	}
+}
+
+// monitor verifies the cursor, until ctx ends or the result is ErrRewound.
+func (c *Cursor) monitor(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -115,7 +125,6 @@ func (c *Cursor) monitor(ctx context.Context, stream pb.Watch_WatchClient) error
 		if err := c.verify(ctx, false); errors.Is(err, ErrRewound) {
 			return err
 		}
-		_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
 	}
 }
 

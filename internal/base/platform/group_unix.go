@@ -20,9 +20,8 @@ const groupPoll = 10 * time.Millisecond
 // The group gets the terminal when it is stopped for using the terminal. If Ctrl-C then reaches the group alone,
 // RunGroup stops the rest of the group once cmd has exited, and returns interrupted.
 func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrupted bool, err error) {
-	j := newJob()
+	j := newJob(cmd)
 	defer j.Close()
-	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTTOU) // a child inherits ignored signals, but not handlers
 	err = cmd.Start()
 	signal.Ignore(syscall.SIGTTOU)

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -27,6 +28,7 @@ type Job struct {
 	Exited      chan int // receives the command's exit code, or 128 plus the number of the signal that killed it
 	group       int
 	terminal    int       // file descriptor, or -1
+	lender      int       // the process group to which the terminal returns
 	sentinel    *sentinel // runs from the handover of the terminal to the command's exit
 	exited      bool      // the command was reaped
 	interrupted bool      // SIGINT killed the sentinel
@@ -35,19 +37,28 @@ type Job struct {
 // JobSignals are the signals to pass to a job, besides those that end a command gracefully.
 var JobSignals = []os.Signal{syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH}
 
-func newJob() *Job {
-	j := &Job{Exited: make(chan int, 1), terminal: -1}
+// outerGroupsVariable lists the process groups of the processes in whose jobs this process runs, as in
+// "watch -- holdfast lock". Such a process can't see that a nested job is stopped, so the nested job takes the terminal.
+const outerGroupsVariable = "_HOLDFAST_OUTER_GROUPS"
+
+func isOuterGroup(group int) bool {
+	return group > 0 && slices.Contains(strings.Fields(os.Getenv(outerGroupsVariable)), strconv.Itoa(group))
+}
+
+func newJob(cmd *exec.Cmd) *Job {
+	j := &Job{Exited: make(chan int, 1), terminal: -1, lender: syscall.Getpgrp()}
+	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
 	if fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC, 0); err == nil {
 		j.terminal = fd
+		cmd.Env = append(cmd.Environ(), fmt.Sprintf("%s=%d %s", outerGroupsVariable, j.lender, os.Getenv(outerGroupsVariable)))
 	}
 	return j
 }
 
 // StartJob starts cmd with this process's standard streams. On Linux, the command is killed if this process dies.
 func StartJob(cmd *exec.Cmd) (*Job, error) {
-	j := newJob()
+	j := newJob(cmd)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
 	if self := os.Getpid(); foreground(j.terminal) == self && foreground(syscall.Stdin) == self && foreground(syscall.Stdout) == self {
 		cmd.SysProcAttr.Foreground, cmd.SysProcAttr.Ctty = true, j.terminal
 	}
@@ -118,7 +129,8 @@ func (j *Job) resume(cause syscall.Signal) {
 	case owner == j.group: // Ctrl-Z
 	case cause != syscall.SIGTTIN && cause != syscall.SIGTTOU:
 		return
-	case owner == syscall.Getpgrp():
+	case owner == syscall.Getpgrp(), isOuterGroup(owner):
+		j.lender = owner
 		if j.sentinel == nil && !j.exited { // a later sentinel would keep the group from becoming empty
 			j.sentinel = startSentinel(j.group)
 		}
@@ -164,7 +176,7 @@ func (j *Job) CallersHaveTerminal() bool { return foreground(j.terminal) == sysc
 
 func (j *Job) reclaimTerminal() {
 	if foreground(j.terminal) == j.group {
-		_ = unix.IoctlSetPointerInt(j.terminal, unix.TIOCSPGRP, syscall.Getpgrp())
+		_ = unix.IoctlSetPointerInt(j.terminal, unix.TIOCSPGRP, j.lender)
 	}
 }
 
@@ -177,8 +189,18 @@ func (j *Job) Close() {
 }
 
 // InterruptCallers sends SIGINT to this process's group, including this process. That group, which contains the
-// calling script, would have received Ctrl-C if it had kept the terminal.
-func InterruptCallers() { _ = syscall.Kill(0, syscall.SIGINT) }
+// calling script, would have received Ctrl-C if it had kept the terminal. So would an outer group that has lent it.
+func InterruptCallers() {
+	_ = syscall.Kill(0, syscall.SIGINT)
+	if fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC, 0); err == nil {
+		defer unix.Close(fd)
+		if owner := foreground(fd); owner == 1 && isOuterGroup(owner) {
+			_ = syscall.Kill(1, syscall.SIGINT) // a container's first process; -1 would mean all processes
+		} else if isOuterGroup(owner) {
+			_ = syscall.Kill(-owner, syscall.SIGINT)
+		}
+	}
+}
 
 // Interruptible is false if this process started with SIGINT ignored, as a script's background process does.
 var Interruptible = !signal.Ignored(syscall.SIGINT)

@@ -69,15 +69,17 @@ func TestWatchCommandStopsOnlyTheCurrentRun(t *testing.T) {
 }
 
 func TestWatchCommandAtATerminal(t *testing.T) {
-	for name, c := range map[string]struct{ shell, read string }{
-		"unused":      {"", "a=$v"},
-		"read":        {"", "read a </dev/tty"},
-		"password":    {"", "{ stty -echo; read a; stty echo; } </dev/tty"},
-		"job control": {"set -m; ", "read a </dev/tty"},
+	for name, c := range map[string]struct{ outer, inner, read string }{
+		"unused":      {"", "", "a=$v"},
+		"read":        {"", "", "read a </dev/tty"},
+		"password":    {"", "", "{ stty -echo; read a; stty echo; } </dev/tty"},
+		"job control": {"set -m; ", "", "read a </dev/tty"},
+		"around lock": {"", `"$H" lock l -- `, "read a </dev/tty"},
+		"inside lock": {`"$H" lock l -- `, "", "read a </dev/tty"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newWatchFixture(t)
-			j := f.start(c.shell+`"$H" watch k -- sh -c 'v=$(cat); `+c.read+`; echo "got $a"
+			j := f.start(c.outer+`"$H" watch k -- `+c.inner+`sh -c 'v=$(cat); `+c.read+`; echo "got $a"
 				[ $v = first ] || { sleep 600 & echo $! >child; wait; }'; touch next-step`, true)
 			must(j.keyboard.WriteString("first\nsecond\n"))(t)
 			j.prints(t, "got first")
@@ -112,6 +114,19 @@ func TestWatchCommandRepeatsAfterAnOutageOnlyWithRetry(t *testing.T) {
 	if strings.Count(once.out.String(), "run first") != 1 {
 		t.Errorf("the failed run was repeated without --retry:\n%s", &once.out)
 	}
+}
+
+func TestIdleWatchResumesAfterACompactionAndAGracefulStop(t *testing.T) {
+	f := newWatchFixture(t)
+	j := f.start(`exec "$H" watch k --revision 1`, false)
+	j.prints(t, "first")
+	c := connect(t, f.member.ClientURL)
+	f.put("other", "1")
+	must(c.Compact(patient(t), must(c.Put(patient(t), "other", "2"))(t).Header.Revision))(t)
+	must(0, f.member.Stop(poll.Limit))(t)
+	must(0, f.member.Restart(patient(t)))(t)
+	f.put("k", "second")
+	j.prints(t, "second")
 }
 
 func TestWatchCommandDownloadsOnlyChanges(t *testing.T) {
