@@ -6,11 +6,16 @@ BIN    := bin
 # A build with this profile is faster, but shares no build cache with the tests.
 PROFILE := cmd/holdfast/cpu.pgo
 
-# Each package is in one of five groups. A new package is in RACE unless it is listed here. make test runs the first three.
-# RACE: packages that start goroutines, with the race detector.
-RACE   = $(filter-out $(PLAIN) $(SPLIT) $(TOOLS) $(FRESH),$(call packages,./...))
-# PLAIN: operators' commands, and packages that start no goroutine. The CONCURRENT tests of MIXED do, and run like RACE.
-PLAIN  = $(call packages,$(MIXED) ./raft/... ./transport ./vfs ./cmd/... ./ctl/... ./sim/internal/... ./internal/member/... ./internal/web/... \
+# Each package is in one of six groups. A new package is in RACE unless it is listed here. make test runs PLAIN and
+# parts of RACE and SPLIT. make check adds RACE and COMMANDS.
+# RACE: packages that start goroutines, with the race detector. It needs a second build of every dependency, so make test
+# runs only RACE_CORE, without the detector.
+RACE   = $(filter-out $(PLAIN) $(COMMANDS) $(SPLIT) $(TOOLS) $(FRESH),$(call packages,./...))
+RACE_CORE = ./snapshot ./server/state ./transport/tcp ./linearizability
+# COMMANDS: operators' commands.
+COMMANDS = $(call packages,./cmd/... ./ctl/...)
+# PLAIN: packages that start no goroutine. The CONCURRENT tests of MIXED do, and run like RACE.
+PLAIN  = $(call packages,$(MIXED) ./raft/... ./transport ./vfs ./sim/internal/... ./internal/member/... ./internal/web/... \
 	$(addprefix ./server/,auth batch interchange options replica token internal/datadir internal/sorted internal/statehash) \
 	$(addprefix ./internal/,disk base/offheap base/periodic base/pki base/textfile testbed/checkout testbed/mvccmodel testbed/proc))
 MIXED  = ./mvcc ./wal
@@ -59,7 +64,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
-.PHONY: test-simulator test-others test-applications test-failures
+.PHONY: test-commands test-simulator test-others test-applications test-failures
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
 .PHONY: applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
@@ -107,28 +112,30 @@ clean: ## remove bin/
 
 ##@ Test
 
-test: ## unit tests, scenarios, some seeds, the race detector and a real cluster
-	$(MAKE) -j 2 test-race test-quick
+test: test-quick ## the engine's unit tests, scenarios, some seeds and a real cluster
 	$(TEST) -count=1 -run $(call named,$(FIRST_TIER)) ./internal/test/e2e -etcd=false
 
-test-full: test ## make test, then all other tests: 200 seeds, mutants, real processes, releases, the manual, etcd's clients, a browser
-	$(MAKE) -j 2 test-simulator test-others
+test-full: test ## make test, then all other tests: the race detector, 200 seeds, mutants, real processes, releases, the manual, etcd's clients, a browser
+	$(MAKE) -j 2 test-race test-commands test-others test-simulator
 	$(MAKE) conformance CONFORMANCE="-minimal -run '^(TestKVPut|TestKVDelete|TestTxnSucc|TestLeaseGrantTimeToLive|TestUserList|TestAuthEnable|TestMemberList)'"
 	$(GO) run -C internal/test/conformance . -suite integration
 	$(MAKE) test-browser
 	$(MAKE) test-applications
 	$(MAKE) test-failures
 
-# Tests of servers often wait, and the simulator only computes, so the simulator runs beside them at a lower priority.
-test-quick: ## the part of make test that needs no race detector and no server process
-	$(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN)
-	nice -n 7 $(TEST) -run $(call named,$(FIRST_TIER)) ./sim ./sim/operator
+test-quick: ## the part of make test that needs no server process
+	$(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN) $(RACE_CORE)
+	$(TEST) -run $(call named,$(FIRST_TIER)) ./sim ./sim/operator
+
+test-commands:
+	$(TEST) $(COMMANDS)
 
 test-race:
 	$(TEST_RACE) -skip $(not_rpc) ./server
 	$(TEST_RACE) $(filter-out ./server,$(RACE))
 	$(TEST_RACE) -run $(call named,$(CONCURRENT)) $(MIXED)
 
+# Tests of servers often wait, and the simulator only computes, so the simulator runs beside them at a lower priority.
 test-simulator: test-grpc-go
 	nice -n 7 $(GO) run ./sim/mutants -quick
 	nice -n 7 $(MAKE) sim-coverage
@@ -154,7 +161,7 @@ test-failures:
 	else echo "test-failures: skipped, because this clone lacks the previous release"; fi
 
 test-packages:
-	@echo $(RACE) $(PLAIN) $(SPLIT) $(TOOLS) $(FRESH)
+	@echo $(RACE) $(PLAIN) $(COMMANDS) $(SPLIT) $(TOOLS) $(FRESH)
 
 lint: lint-sources ## gofmt, vet and staticcheck in every module (MODULES=. for the main one), and the import rules
 	$(GO) test -vet=off -count=1 ./internal/test/lint/...
@@ -165,7 +172,8 @@ lint-sources:
 	  echo "vet and staticcheck: $$module"; (cd $$module && $(GO) vet ./... && $$staticcheck ./...); \
 	done
 
-check: lint test ## make lint and make test
+check: lint test ## make lint and make test, then the server with the race detector, and the commands
+	$(MAKE) -j 2 test-race test-commands
 
 # Every test of package server also runs under grpc-go, unless NOT_RPC lists its file. List a file only if none of its
 # tests depends on how client requests are served, and put a test of RPC behavior in a file that isn't listed. The listed
