@@ -15,6 +15,8 @@ func TestImportNamesLosses(t *testing.T) {
 	}{
 		{"a.yaml", "a: &n null\nb: [~, *n]\nc:\n", Losses{lostNull: {"a", "b.0", "b.1", "c"}}},
 		{"a.json", `{"a": null, "b": "[]", "c": {"1": "x", "0": "y"}}`, Losses{lostNull: {"a"}, lostString: {"b"}, lostMapping: {"c"}}},
+		{"a.env", "A='[]'\nB=[1]\n", Losses{lostString: {"A"}}},
+		{"a.properties", "a={}\n", Losses{lostString: {"a"}}},
 		{"a.toml", "'a/b' = 1\n['c.d']\ne = 1\nf = 2\n", Losses{lostName: {"a/b", "c.d"}}},
 		{"a.yaml", "a: 'null'\nb: []\nc: {}\nd: {1: x}\ne: {00: x}\nf: [x/y]\n", Losses{}},
 	} {

@@ -185,6 +185,9 @@ func (r *reader) flat(root *yaml.Node) error {
 	index := map[string]int{}
 	for pair := range slices.Chunk(root.Content, 2) {
 		at, e := pair[0], keyspace.Entry{Key: pair[0].Value, Value: pair[1].Value}
+		if isEmptyCollection(e.Value) {
+			r.Losses.add(lostString, e.Key)
+		}
 		i, repeated := index[e.Key]
 		if !repeated {
 			index[e.Key] = len(r.Entries)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,7 +62,7 @@ func (t *trigger) runUntilSignal() error {
 	ctx, cancel := context.WithCancel(t.cmd.Context())
 	defer cancel()
 	signals, received := make(chan os.Signal, 1), make(chan os.Signal, 1)
-	signal.Notify(signals, cli.EndSignals()...)
+	signal.Notify(signals, append(cli.EndSignals(), syscall.SIGQUIT)...) // Ctrl-\ doesn't reach the command's process group
 	defer signal.Stop(signals)
 	go func() {
 		defer close(received)
@@ -78,8 +79,11 @@ func (t *trigger) runUntilSignal() error {
 	if err := t.runAfterChanges(ctx, ended); ctx.Err() == nil {
 		return err
 	}
-	if <-received == os.Interrupt {
+	switch <-received {
+	case os.Interrupt:
 		platform.ExitInterrupted()
+	case syscall.SIGQUIT:
+		return errors.New("stopped by SIGQUIT")
 	}
 	return nil
 }
@@ -99,19 +103,25 @@ func (t *trigger) reconnect(ctx context.Context, config clientv3.Config) error {
 		if !t.started || ctx.Err() != nil || refused {
 			return err
 		}
+		if err == nil {
+			continue
+		}
 		if t.outages.Note(err); !pause(ctx, reconnectPause) {
 			return ctx.Err()
 		}
 	}
 }
 
-// follow keeps the mirror current, until the session fails.
+// follow keeps the mirror current, until the session fails. It returns nil if a later read times out, because only a
+// new session examines the endpoints again, and can name the cause.
 func (t *trigger) follow(s *conn.Session) error {
-	for next := time.Now(); pause(s.Context, time.Until(next)); {
+	for next, first := time.Now(), true; pause(s.Context, time.Until(next)); first = false {
 		next = time.Now().Add(reconnectPause)
 		cursor := &keyspace.Cursor{Client: s.Client, Timeout: t.flags.Timeout, Scope: t.scope}
 		resp, err := cursor.Read(s.Context)
-		if err != nil {
+		if !first && errors.Is(err, context.DeadlineExceeded) {
+			return nil
+		} else if err != nil {
 			return err
 		}
 		if t.outages.Reset() {

@@ -68,6 +68,15 @@ func TestWatchCommandStopsOnlyTheCurrentRun(t *testing.T) {
 	}
 }
 
+func TestWatchCommandStopsItsRunAfterSIGQUIT(t *testing.T) {
+	f := newWatchFixture(t)
+	j := f.start(`exec "$H" watch k -- sh -c 'sleep 600 & echo $! >child; wait'`, false)
+	child := f.process("child")
+	must(0, j.cmd.Process.Signal(syscall.SIGQUIT))(t)
+	j.exits(t, 1)
+	poll.Until(t, "the end of the child", func() bool { return !child() })
+}
+
 func TestWatchCommandAtATerminal(t *testing.T) {
 	for name, c := range map[string]struct{ outer, inner, read string }{
 		"unused":      {"", "", "a=$v"},
