@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -22,6 +23,8 @@ type EndpointCheck struct {
 	hurry   chan struct{} // closed when a request has failed
 	once    sync.Once
 	looked  chan struct{} // closed when nothing more will be found out
+	// answered is set once a lasting session has worked. A later fault is an outage, which must not cancel that session.
+	answered atomic.Bool
 
 	mu     sync.Mutex
 	faults []error // of each endpoint; nil: it can be used, or nothing is known
@@ -75,7 +78,7 @@ func (c *EndpointCheck) look(i int, d *Diagnosis, within time.Duration) {
 		return
 	}
 	c.faults[i], c.found = fault, c.found+1
-	if c.found == len(c.faults) && c.useless() {
+	if c.found == len(c.faults) && c.useless() && !c.answered.Load() {
 		c.cancel(&unreachableError{errors.Join(c.faults...)})
 	}
 }

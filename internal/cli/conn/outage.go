@@ -12,6 +12,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -37,11 +38,39 @@ func NewOutageLog(w io.Writer) *redial.Reporter {
 // OpenLasting is OpenWith for a command that outlasts its connections. The session is Reloading, and reports why it
 // can't reconnect.
 func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages *redial.Reporter) (*Session, error) {
-	s, err := f.OpenWith(ctx, Reloading(config))
+	var s *Session // set before the first stream
+	lasting := Reloading(config)
+	lasting.DialOptions = append(slices.Clip(lasting.DialOptions), afterStreamResponse(func() { s.answered.Store(true) }))
+	s, err := f.OpenWith(ctx, lasting)
 	if err == nil {
 		go redial.Watch(s.Context, s.ActiveConnection(), func(ctx context.Context) error { return Unreachable(ctx, config) }, outages)
 	}
 	return s, err
+}
+
+// afterStreamResponse calls notify after each response on a stream.
+func afterStreamResponse(notify func()) grpc.DialOption {
+	return grpc.WithChainStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string,
+		open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+		stream, err := open(ctx, desc, cc, method, opts...)
+		if err != nil {
+			return nil, err
+		}
+		return notifyingStream{stream, notify}, nil
+	})
+}
+
+type notifyingStream struct {
+	grpc.ClientStream
+	notify func()
+}
+
+func (s notifyingStream) RecvMsg(m any) error {
+	err := s.ClientStream.RecvMsg(m)
+	if err == nil {
+		s.notify()
+	}
+	return err
 }
 
 // unreachableAfter is how long Unreachable waits for an endpoint.
