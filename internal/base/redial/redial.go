@@ -42,7 +42,12 @@ const (
 
 // Watch reports the result of diagnose while conn reaches no endpoint. It returns when ctx ends or conn is closed.
 func Watch(ctx context.Context, conn *grpc.ClientConn, diagnose func(context.Context) error, r *Reporter) {
+	failed := false // since the last state Ready, which may follow a failure through other states
 	for state := conn.GetState(); state != connectivity.Shutdown && ctx.Err() == nil; state = conn.GetState() {
+		if failed && state == connectivity.Ready {
+			failed = false
+			r.Note(nil)
+		}
 		if state != connectivity.TransientFailure {
 			conn.WaitForStateChange(ctx, state)
 			continue
@@ -58,9 +63,7 @@ func Watch(ctx context.Context, conn *grpc.ClientConn, diagnose func(context.Con
 			}
 			conn.ResetConnectBackoff()
 		}
-		if conn.GetState() == connectivity.Ready {
-			r.Note(nil)
-		}
+		failed = true
 	}
 }
 
