@@ -94,11 +94,21 @@ func sumWords(h uint64, b []byte) uint64 {
 func sumTwo(g uint64, a []byte, h uint64, b []byte) (uint64, uint64) {
 	x, y := mix(g, uint64(len(a)))^seedA, mix(h, uint64(len(b)))^seedA
 	common := min(len(a), len(b)) &^ 7
-	for i := 0; i < common; i += 8 {
+	x, y = mixTwo(x, a[:common], y, b)
+	return sumWords(x^seedA, a[common:]), sumWords(y^seedA, b[common:])
+}
+
+// mixTwo mixes the whole words of a into x, and as many words of b into y. Inside sumTwo, this loop would run out of
+// registers on amd64.
+//
+//go:noinline
+func mixTwo(x uint64, a []byte, y uint64, b []byte) (uint64, uint64) {
+	a, b = a[:len(a):len(a)], b[:len(a):len(a)] // one bound for both slices
+	for i := 0; i < len(a)-7; i += 8 {
 		x = mixSeeded(x, binary.LittleEndian.Uint64(a[i:i+8]))
 		y = mixSeeded(y, binary.LittleEndian.Uint64(b[i:i+8]))
 	}
-	return sumWords(x^seedA, a[common:]), sumWords(y^seedA, b[common:])
+	return x, y
 }
 
 // mixSeeded returns mix(x^seedA, word)^seedA, but is faster in a loop that feeds each result into the next call.
