@@ -41,7 +41,7 @@ stopped, the process group of a running COMMAND gets SIGTERM, and SIGKILL 10s la
 		Example: `  holdfast watch greeting
   holdfast watch --prefix /services/ --initial      # the current keys, then each change
   holdfast watch --prefix /services/ --revision 1   # from the beginning
-  holdfast watch config/pool --retry -- ./reload  # the script reads the value from standard input`,
+  holdfast watch config/pool --retry -- ./reload    # the script reads the value from standard input`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash > 0 && dash < len(args) {
 				if args = args[:dash]; f.revision != 0 {
