@@ -38,6 +38,7 @@ type Store struct {
 	state   stateHash
 
 	written   int64  // bytes of all versions ever stored, as counted for the quota
+	bulk      int64  // see BulkWritten
 	dead      int64  // bytes of the versions that were overwritten or deleted, and of tombstones
 	reclaimed int64  // dead bytes that compactions have subtracted from Bytes
 	work      int64  // see Work
@@ -311,6 +312,9 @@ func (s *Store) addVersion(it *item, r, prev *record) item {
 		s.reportProgress()
 	}
 	s.written += r.quota()
+	if isBulk(r.value) {
+		s.bulk += int64(len(r.value))
+	}
 	s.dead += r.dead
 	s.state.write(r, prev)
 	s.view = nil

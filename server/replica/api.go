@@ -105,8 +105,8 @@ type Config struct {
 	//
 	// If a [DiskSpaceEvent] has shown that there is room, the snapshot is deferred until the log or the changes are as
 	// large as the last snapshot, and the WAL keeps enough spare segments for that much log. Under light load, a
-	// member occasionally takes a snapshot much earlier, and so it does after commands that are slow to replay
-	// (see snapshot_schedule.go).
+	// member occasionally takes a snapshot much earlier, and so it does after commands that are slow to replay.
+	// Large, incompressible values can defer a snapshot further (see snapshot_schedule.go).
 	SnapshotLogBytesMin int64
 	// SnapshotLogBytes, if positive, makes a snapshot due after this many bytes of log or changes, regardless of the
 	// snapshot's size. If the value exceeds the thresholds described at SnapshotLogBytesMin, the snapshot is deferred
@@ -329,6 +329,8 @@ type (
 		changes, stateBytes int64
 		// work is the growth of [state.State.Work] since the last snapshot began.
 		work int64
+		// bulk is the growth of Apply.netBulk since the last snapshot began.
+		bulk int64
 		// cost is the cost of the commands applied since the last AppliedEvent (see [state.State.Cost]), and completed
 		// lists this member's requests that have completed since. A pointer keeps the event comparable.
 		cost      time.Duration

@@ -58,6 +58,7 @@ type Apply struct {
 	compacting bool
 	snapshotAt int64 // the store's Written counter when the last snapshot began
 	workAt     int64 // the state's Work counter at that time
+	bulkAt     int64 // the result of netBulk at that time
 	replay     replay
 	open       func(raft.EntryID) (*state.State, raft.SnapshotMeta, error)
 	snapshot   func(*state.State, raft.SnapshotMeta) Job
@@ -176,7 +177,8 @@ func (a *Apply) workSlice(out *Output) {
 func (a *Apply) report(out *Output) {
 	ev := AppliedEvent{Index: raft.Index(a.state.AppliedIndex()), Bytes: a.unreported, PendingFrom: a.pendingFrom(),
 		Answered: a.reported.Answered, Watched: len(a.sinks) > 0 || a.now < a.readUntil, ManyChanges: a.manyChanges(),
-		changes: a.changes(), work: a.state.Work() - a.workAt, stateBytes: a.state.Bytes(), auth: a.state.Auth()}
+		changes: a.changes(), work: a.state.Work() - a.workAt, bulk: a.netBulk() - a.bulkAt,
+		stateBytes: a.state.Bytes(), auth: a.state.Auth()}
 	if ev.Bytes == 0 && len(a.completed) == 0 && ev == a.reported && a.answered-ev.Answered <= uint64(a.cfg.PendingMax/4) {
 		return
 	}
@@ -194,6 +196,18 @@ func (a *Apply) report(out *Output) {
 // changes returns the bytes written to the store since the last snapshot began. Bytes are counted as for the storage
 // quota, so a transaction that changes many keys counts in full even if its log entry is small.
 func (a *Apply) changes() int64 { return a.state.Store().Written() - a.snapshotAt }
+
+// netBulk returns the size of all bulk values written, minus all bytes that compactions have discarded. The growth of
+// the result over a period is a lower bound on the bulk values of that period that the store still has.
+func (a *Apply) netBulk() int64 {
+	s := a.state.Store()
+	return s.BulkWritten() - (s.Written() - s.Bytes())
+}
+
+// beginInterval restarts the counts that make the next snapshot due.
+func (a *Apply) beginInterval() {
+	a.snapshotAt, a.workAt, a.bulkAt = a.state.Store().Written(), a.state.Work(), a.netBulk()
+}
 
 // manyChanges reports whether there have been enough changes since the last snapshot to justify another.
 func (a *Apply) manyChanges() bool {
@@ -416,8 +430,9 @@ func (a *Apply) restore(ev restoreEvent, out *Output) {
 		out.Fatal = fmt.Errorf("replica: installed snapshot %v: %w", ev.Meta.Last, err)
 		return
 	}
-	a.state, a.config, a.hashes, a.snapshotAt = s, meta.Config, nil, s.Store().Written()
-	a.stamps, a.slicedAt, a.workAt, a.discarded = meta.Stamps, a.snapshotAt, s.Work(), false
+	a.state, a.config, a.hashes = s, meta.Config, nil
+	a.beginInterval()
+	a.stamps, a.slicedAt, a.discarded = meta.Stamps, a.snapshotAt, false
 	a.hub.Reset(s.Store())
 	if a.cfg.AuthChanged != nil {
 		a.cfg.AuthChanged(s.Auth())
@@ -429,7 +444,7 @@ func (a *Apply) restore(ev restoreEvent, out *Output) {
 
 // beginSnapshot starts a job that writes the currently applied state to a snapshot file.
 func (a *Apply) beginSnapshot(out *Output) {
-	a.snapshotAt, a.workAt = a.state.Store().Written(), a.state.Work()
+	a.beginInterval()
 	out.Jobs = append(out.Jobs, a.snapshot(a.state, a.snapshotMeta()))
 }
 

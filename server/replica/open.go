@@ -127,7 +127,7 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Apply.snapshotAt, r.Apply.workAt = r.Apply.state.Store().Written(), r.Apply.state.Work()
+	r.Apply.beginInterval()
 	r.Apply.state.Store().OnProgress(r.Apply.replay.advance)
 	r.Apply.hub = mvcc.NewHub(r.Apply.state.Store(), hubOptions(&cfg))
 	r.Apply.stamps = meta.Stamps

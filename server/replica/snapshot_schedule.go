@@ -16,7 +16,8 @@ import (
 //	      ├──────── T ────────────┼────────── T ────────────┼──── up to half the quota ────┤
 //
 // The interval is at least intervalMin, on any disk. A snapshot is deferred until T = S only while the disk budget
-// and the disk itself have room for that much WAL (see walRoom).
+// and the disk itself have room for that much WAL (see walRoom). While the store grows by bulk values, S grows with
+// the WAL, and so does the interval (see onlyCopiesWAL).
 
 // schedule is the core's state for deciding when a snapshot is due and how many spare segments the WAL keeps.
 type schedule struct {
@@ -27,9 +28,13 @@ type schedule struct {
 	noSpace bool
 	// retained describes the WAL before the newest snapshot.
 	retained retainedLog
-	// These four fields are copied from the last AppliedEvent.
-	changes, work, stateBytes int64
-	manyChanges               bool
+	// These five fields are copied from the last AppliedEvent.
+	changes, work, bulk, stateBytes int64
+	manyChanges                     bool
+	// replicated is true if another member is a voter.
+	replicated bool
+	// bulkDeferred is true if onlyCopiesWAL has lengthened the interval since the newest snapshot.
+	bulkDeferred bool
 	// calm is true under light load (see measureLoad).
 	calm bool
 	// window is the start of the period over which the load is being measured.
@@ -59,11 +64,14 @@ func measureRetained(log *wal.Log, older, newest raft.Index) retainedLog {
 	return retainedLog{total: log.BytesAfter(0) - uncovered, afterOlder: log.BytesAfter(older) - uncovered}
 }
 
-// due reports whether a snapshot should begin now.
+// due reports whether a snapshot should begin now, and records a deferral for bulk values.
 func (s *snapshots) due(c *Core) bool {
 	bytes := int64(c.log.stats.BytesSinceSnapshot)
 	if (s.manyChanges || bytes >= s.intervalMin(c)) && max(bytes, s.changes) >= s.deferral(c) {
-		return true
+		if !s.onlyCopiesWAL(c) {
+			return true
+		}
+		s.bulkDeferred = true
 	}
 	if s.work >= s.workMax(c) {
 		return true
@@ -74,6 +82,22 @@ func (s *snapshots) due(c *Core) bool {
 		return true
 	}
 	return s.dueEarly(c)
+}
+
+// onlyCopiesWAL reports whether a snapshot would be due only because of bulk values that the store still has (see
+// mvcc.Store.BulkWritten). That snapshot would write the values again without saving disk space, and a restart would
+// still have to read them. The snapshot waits, unless:
+//   - no peer could repair a corrupt WAL, so that the member needs the second copy,
+//   - the operator has set the interval,
+//   - the other writes alone fill the minimum interval,
+//   - there is no room for a longer interval, or
+//   - the whole WAL, which a restart checks, has outgrown the state.
+func (s *snapshots) onlyCopiesWAL(c *Core) bool {
+	bytes, least := int64(c.log.stats.BytesSinceSnapshot), s.intervalMin(c)
+	return s.bulk > 0 && s.replicated && c.cfg.SnapshotLogBytes == 0 &&
+		max(bytes, s.changes)-s.bulk < least &&
+		bytes < s.intervalMax(c) &&
+		s.retained.total+bytes < s.stateBytes+least
 }
 
 // bytesPerWork is the size of ordinary puts that take at least as long to replay as one unit of [state.State.Work].
@@ -171,7 +195,8 @@ func (s *snapshots) measureLoad(c *Core) {
 
 // adjustSpares tells the log actor how many unused segment files (spares) to keep for reuse, if that number has
 // changed. A WAL compaction frees a whole snapshot interval's segments at once, and the next interval needs as many.
-// Reusing them halves the bytes written, because a new segment must first be filled with zeros.
+// Reusing them halves the bytes written, because a new segment must first be filled with zeros. A deferral for
+// bulk values gets no extra spares.
 func (s *snapshots) adjustSpares(c *Core, out *Output) {
 	interval := max(s.intervalMin(c), s.deferral(c))
 	if s.calm {

@@ -70,15 +70,25 @@ func (m *meteredMember) reportSpace() {
 // putRandom puts an incompressible value that almost fills a WAL block.
 func (m *meteredMember) putRandom(key string) {
 	m.c.t.Helper()
+	m.putValue(key, m.random(3704))
+}
+
+// random returns an incompressible value. The size must be a multiple of 8.
+func (m *meteredMember) random(size int) string {
+	value := make([]byte, 0, size)
+	for len(value) < size {
+		value = binary.LittleEndian.AppendUint64(value, m.rng.Uint64())
+	}
+	return string(value)
+}
+
+func (m *meteredMember) putValue(key, value string) {
+	m.c.t.Helper()
 	if m.puts%putsPerReport == 0 {
 		m.reportSpace()
 	}
 	m.puts++
-	value := make([]byte, 0, 3704)
-	for len(value) < cap(value) {
-		value = binary.LittleEndian.AppendUint64(value, m.rng.Uint64())
-	}
-	m.mustPut(key, string(value))
+	m.mustPut(key, value)
 	if len(m.held) == 0 {
 		m.lagged = 0
 	} else if m.lagged++; m.lagged >= m.lag {
