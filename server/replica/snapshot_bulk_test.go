@@ -26,7 +26,7 @@ func (m *meteredMember) compactAll() {
 func TestBulkValuesDeferSnapshotUntil(t *testing.T) {
 	for name, end := range map[string]func(*meteredMember){
 		"compaction":   (*meteredMember).compactAll,
-		"light load":   func(m *meteredMember) { m.c.tick(250) },
+		"light load":   func(m *meteredMember) { m.trickle(8) },
 		"small values": func(m *meteredMember) { m.grow(m.r.Apply.state.Bytes() + scaledLogMin) },
 		"disk budget":  func(m *meteredMember) { m.putBulk(3 * scaledLogMin) },
 		"disk fills":   func(m *meteredMember) { m.space = 2 * scaledQuota; m.reportSpace() },
@@ -148,5 +148,19 @@ func TestHungTransferStaysWithinBudgetForBulkValues(t *testing.T) {
 	m.churn(2 * scaledQuota)
 	if m.peak > scaledBudget {
 		t.Errorf("peak of %d bytes in a budget of %d", m.peak, scaledBudget)
+	}
+}
+
+// Each batch's padding counts among the other writes, so these values almost fill their last WAL block.
+func TestIdleMemberDoesNotCopyBulkValues(t *testing.T) {
+	m := newMetered(t, 2, largeDisk, nil)
+	for range 4 {
+		m.putValue("bulk", m.random(8*bulkPut-512))
+	}
+	if m.c.tick(250); m.written[".tmp"] > 0 {
+		t.Fatalf("a snapshot copied the WAL: %v", m.written)
+	}
+	if m.trickle(scaledLogMin / 8 / scaledPut); m.written[".tmp"] == 0 {
+		t.Error("no snapshot after small puts")
 	}
 }

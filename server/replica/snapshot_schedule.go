@@ -68,7 +68,7 @@ func measureRetained(log *wal.Log, older, newest raft.Index) retainedLog {
 func (s *snapshots) due(c *Core) bool {
 	bytes := int64(c.log.stats.BytesSinceSnapshot)
 	if (s.manyChanges || bytes >= s.intervalMin(c)) && max(bytes, s.changes) >= s.deferral(c) {
-		if !s.onlyCopiesWAL(c) {
+		if !s.onlyCopiesWAL(c, s.intervalMin(c)) {
 			return true
 		}
 		s.bulkDeferred = true
@@ -89,15 +89,15 @@ func (s *snapshots) due(c *Core) bool {
 // still have to read them. The snapshot waits, unless:
 //   - no peer could repair a corrupt WAL, so that the member needs the second copy,
 //   - the operator has set the interval,
-//   - the other writes alone fill the minimum interval,
+//   - the other writes alone reach otherMax bytes,
 //   - there is no room for a longer interval, or
 //   - the whole WAL, which a restart checks, has outgrown the state.
-func (s *snapshots) onlyCopiesWAL(c *Core) bool {
-	bytes, least := int64(c.log.stats.BytesSinceSnapshot), s.intervalMin(c)
+func (s *snapshots) onlyCopiesWAL(c *Core, otherMax int64) bool {
+	bytes := int64(c.log.stats.BytesSinceSnapshot)
 	return s.bulk > 0 && s.replicated && c.cfg.SnapshotLogBytes == 0 &&
-		max(bytes, s.changes)-s.bulk < least &&
+		max(bytes, s.changes)-s.bulk < otherMax &&
 		bytes < s.intervalMax(c) &&
-		s.retained.total+bytes < s.stateBytes+least
+		s.retained.total+bytes < s.stateBytes+s.intervalMin(c)
 }
 
 // bytesPerWork is the size of ordinary puts that take at least as long to replay as one unit of [state.State.Work].
@@ -113,7 +113,7 @@ func (s *snapshots) workMax(c *Core) int64 {
 // dueEarly reports whether to take a snapshot because the load is light, so that a restart in a quiet period has
 // little to replay.
 func (s *snapshots) dueEarly(c *Core) bool {
-	if !s.calm || int64(c.log.stats.BytesSinceSnapshot) < s.quietLog(c) {
+	if !s.calm || int64(c.log.stats.BytesSinceSnapshot) < s.quietLog(c) || s.onlyCopiesWAL(c, s.quietLog(c)) {
 		return false
 	}
 	if s.calmSnapshot.tick == 0 {
