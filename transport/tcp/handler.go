@@ -14,7 +14,7 @@ type Handler interface {
 	// sender; the transport then closes the connection.
 	OnFrame(from raft.NodeID, incarnation raft.Incarnation, f transport.Frame) error
 	// OnConnected is called when frames can be sent to member id, directly or through a relay. peer is that
-	// member's Hello.
+	// member's Hello. OnConnected may be called repeatedly for a member, even on a healthy network.
 	OnConnected(id raft.NodeID, peer transport.Hello)
 	// OnUnreachable is called when frames to member id were or will be lost: their connection has closed, a
 	// dial has failed and no other connection remains, or the send queue is full. A full queue is reported only

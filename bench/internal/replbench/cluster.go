@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -29,12 +28,28 @@ type cluster struct {
 	broken  chan struct{} // closed when the first log has failed
 	failed  sync.Once
 	done    sync.WaitGroup
-	unlink  func()
+	links   transports
 }
 
 // start makes members with empty disks below dir, and the first one the leader.
-func start(ctx context.Context, dir string, s setting) (_ *cluster, err error) {
-	c := &cluster{dir: dir, over: make(chan struct{}), broken: make(chan struct{}), unlink: func() {}}
+func start(ctx context.Context, dir string, s setting) (*cluster, error) {
+	c, err := newCluster(dir, s)
+	if err != nil {
+		return nil, err
+	}
+	c.run()
+	if err = wait(ctx, "links between the members", c.links.connected); err == nil {
+		err = c.elect(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, c.close())
+	}
+	return c, nil
+}
+
+// newCluster creates and connects the members, but does not run them.
+func newCluster(dir string, s setting) (_ *cluster, err error) {
+	c := &cluster{dir: dir, over: make(chan struct{}), broken: make(chan struct{})}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, c.close())
@@ -49,21 +64,27 @@ func start(ctx context.Context, dir string, s setting) (_ *cluster, err error) {
 			return nil, err
 		}
 	}
-	var connected atomic.Int32
 	if s.network == "tcp" {
-		if c.unlink, err = connectOverTCP(c.members, &connected); err != nil {
+		if c.links, err = connectOverTCP(c.members); err != nil {
 			return nil, err
 		}
 	} else {
 		connectInMemory(c.members)
-		connected.Store(int32(s.members * (s.members - 1)))
 	}
-	c.run()
-	if err := wait(ctx, "links between the members", func() bool { return int(connected.Load()) >= s.members*(s.members-1) }); err != nil {
-		return nil, err
-	}
-	c.members[0].box.Put(event{campaign: true})
-	return c, wait(ctx, "leader", c.members[0].leads.Load)
+	return c, nil
+}
+
+// elect makes the first member the leader. The transport may lose messages, so the member campaigns repeatedly. The
+// interval doubles, so that slow disks can complete an election.
+func (c *cluster) elect(ctx context.Context) error {
+	first, next, interval := c.members[0], time.Now(), 250*time.Millisecond
+	return wait(ctx, "leader", func() bool {
+		if time.Until(next) <= 0 {
+			first.box.Put(event{campaign: true})
+			next, interval = time.Now().Add(interval), 2*interval
+		}
+		return first.leads.Load()
+	})
 }
 
 func (c *cluster) add(id raft.NodeID, s setting, config raft.Configuration) error {
@@ -147,7 +168,7 @@ func wait(ctx context.Context, what string, until func() bool) error {
 func (c *cluster) close() error {
 	close(c.over)
 	c.done.Wait()
-	c.unlink()
+	c.links.close()
 	var errs []error
 	for _, m := range c.members {
 		errs = append(errs, m.log.err, m.log.log.Close())

@@ -37,8 +37,8 @@ type member struct {
 // defaults are the limits of a member that runs in a server.
 var defaults = replica.DefaultConfig()
 
-// electionTicks is long: a busy machine must not cost the leader its office. Nothing else depends on it.
-const electionTicks = 1000
+// electionTicks is longer than startMax, so that only the first member campaigns, even on a busy machine.
+const electionTicks = 6000
 
 func newMember(id raft.NodeID, s setting, found *wal.Recovered, log *logger) (*member, error) {
 	inflight := defaults.InflightMessagesMax

@@ -2,7 +2,6 @@ package replbench
 
 import (
 	"fmt"
-	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/internal/base/lowload"
 	"github.com/holdfast-db/holdfast/raft"
@@ -18,10 +17,7 @@ func connectInMemory(members []*member) {
 }
 
 // peer is what a member's links report to.
-type peer struct {
-	member    *member
-	connected *atomic.Int32
-}
+type peer struct{ member *member }
 
 func (p *peer) OnFrame(_ raft.NodeID, _ raft.Incarnation, f transport.Frame) error {
 	lowload.Process.Frame(len(f.Payload))
@@ -37,33 +33,49 @@ func (p *peer) OnFrame(_ raft.NodeID, _ raft.Incarnation, f transport.Frame) err
 	return nil
 }
 
-func (p *peer) OnConnected(raft.NodeID, transport.Hello) { p.connected.Add(1) }
+func (p *peer) OnConnected(raft.NodeID, transport.Hello) {}
 func (p *peer) OnUnreachable(raft.NodeID, error)         {}
 func (p *peer) OnPeerClosed(raft.NodeID)                 {}
 func (p *peer) OnSnapshot(raft.NodeID, raft.Incarnation, tcp.SnapshotOffer) (tcp.SnapshotSink, error) {
 	return nil, fmt.Errorf("this benchmark does not support snapshots")
 }
 
-// connectOverTCP links the members over loopback, on ports that the system chooses. It returns what ends the links, also
-// after an error; connected counts those that stand.
-func connectOverTCP(members []*member, connected *atomic.Int32) (end func(), err error) {
-	var links []*tcp.Transport
-	end = func() {
-		for _, t := range links {
-			t.Close()
+// transports holds the TCP transport of each member. It is empty if the members are connected in memory.
+type transports []*tcp.Transport
+
+func (links transports) close() {
+	for _, t := range links {
+		t.Close()
+	}
+}
+
+// connected reports whether all members have dialed each other. A count of OnConnected calls would not show that,
+// because SetPeers may close a connection that a peer has opened earlier.
+func (links transports) connected() bool {
+	for _, t := range links {
+		for _, peer := range t.Stats() {
+			if peer.Path != transport.PathDirect {
+				return false
+			}
 		}
 	}
+	return true
+}
+
+// connectOverTCP links the members over loopback, on ports that the system chooses. The caller must close the
+// transports, also after an error.
+func connectOverTCP(members []*member) (links transports, err error) {
 	peers := make([]tcp.Peer, len(members))
 	for i, m := range members {
 		hello := transport.Hello{Cluster: 1, From: m.id, Incarnation: raft.Incarnation(m.id), Boot: 1}
-		t, err := tcp.New(tcp.Config{Self: func() transport.Hello { return hello }, Handler: &peer{m, connected}})
+		t, err := tcp.New(tcp.Config{Self: func() transport.Hello { return hello }, Handler: &peer{m}})
 		if err != nil {
-			return end, err
+			return links, err
 		}
 		links = append(links, t)
 		address, err := t.Listen("http://127.0.0.1:0")
 		if err != nil {
-			return end, err
+			return links, err
 		}
 		peers[i] = tcp.Peer{ID: m.id, URLs: []string{"http://" + address.String()}}
 		m.send = func(to raft.NodeID, message *raft.Message) {
@@ -80,8 +92,8 @@ func connectOverTCP(members []*member, connected *atomic.Int32) (end func(), err
 	for i, t := range links {
 		others := append(append([]tcp.Peer{}, peers[:i]...), peers[i+1:]...)
 		if err := t.SetPeers(others); err != nil {
-			return end, err
+			return links, err
 		}
 	}
-	return end, nil
+	return links, nil
 }

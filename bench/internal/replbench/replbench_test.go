@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 // TestEverySettingRuns measures each value of each choice for a moment.
@@ -45,6 +46,26 @@ func TestEverySettingRuns(t *testing.T) {
 	}
 }
 
+// TestElectionSurvivesLostMessages: the first member becomes the leader although its first requests are lost.
+func TestElectionSurvivesLostMessages(t *testing.T) {
+	s := usual
+	s.network = "memory"
+	c, err := newCluster(t.TempDir()+"/members", s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	toLose, send := map[raft.MessageType]int{raft.RequestPreVote: 2, raft.RequestVote: 2}, c.members[0].send
+	c.members[0].send = func(to raft.NodeID, m *raft.Message) {
+		if toLose[m.Type]--; toLose[m.Type] < 0 {
+			send(to, m)
+		}
+	}
+	c.run()
+	if err := errors.Join(c.elect(t.Context()), c.close()); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestEachCommandIsDurable: when a proposer has its answer, the command lies in the log of a majority.
 func TestEachCommandIsDurable(t *testing.T) {
 	c, err := start(t.Context(), t.TempDir()+"/members", usual)
@@ -60,7 +81,7 @@ func TestEachCommandIsDurable(t *testing.T) {
 	holders := 0
 	close(c.over)
 	c.done.Wait()
-	c.unlink()
+	c.links.close()
 	for _, m := range c.members {
 		if m.log.err != nil {
 			t.Error(m.log.err)
