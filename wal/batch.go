@@ -97,21 +97,29 @@ func (e *encoder) rowsOf(b *batch) []raft.Entry {
 	return e.rows
 }
 
+// cachedBytes is how much of a large payload the encoder copies before it updates the CRC, so that the CRC reads the
+// bytes from the CPU's cache.
+const cachedBytes = 64 << 10
+
 // encode fills in the sizes and CRCs of h and returns the batch's blocks.
 func (e *encoder) encode(h *header, rows []raft.Entry, salt uint64) []byte {
 	h.rows = uint32(len(rows))
 	h.payloadBytes = uint32(payloadBytes(rows))
 	size := int(h.blocks()) * blockBytes
 	e.buf = slices.Grow(e.buf[:0], size)[:size]
-	at := headerBytes
+	at, summed, crc := headerBytes, headerBytes, uint32(0)
 	if len(rows) > 0 {
 		at = putTable(e.buf, rows)
 		for i := range rows {
-			at += copy(e.buf[at:], rows[i].Data)
+			for piece := range slices.Chunk(rows[i].Data, cachedBytes) {
+				if at += copy(e.buf[at:], piece); at-summed >= cachedBytes {
+					crc, summed = crc32.Update(crc, castagnoli, e.buf[summed:at]), at
+				}
+			}
 		}
 	}
 	clear(e.buf[at : size-headerBytes])
-	h.payloadCRC = crc32.Checksum(e.buf[headerBytes:at], castagnoli)
+	h.payloadCRC = crc32.Update(crc, castagnoli, e.buf[summed:at])
 	h.encode(e.buf, salt)
 	copy(e.buf[size-headerBytes:], e.buf[:headerBytes])
 	return e.buf
