@@ -1,6 +1,8 @@
 package api
 
 import (
+	"bytes"
+
 	"google.golang.org/grpc/encoding"
 	_ "google.golang.org/grpc/encoding/proto" // registers the codec that Codec extends
 	"google.golang.org/grpc/mem"
@@ -80,8 +82,16 @@ func (m *WatchMessage) marshal() (mem.BufferSlice, error) {
 
 // Unmarshal decodes a message. All incoming messages are ordinary protobufs.
 func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
-	if m, ok := v.(proto.Message); ok && len(data) == 1 {
+	m, ok := v.(proto.Message)
+	switch {
+	case ok && len(data) == 1:
 		return Decode(data[0].ReadOnlyData(), m)
+	case ok && sharesInput(m):
+		parts := make([][]byte, len(data))
+		for i, b := range data {
+			parts[i] = b.ReadOnlyData()
+		}
+		return DecodeShared(bytes.Join(parts, nil), m)
 	}
 	return c.proto.Unmarshal(data, v)
 }

@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -175,6 +176,24 @@ func TestDecodeDecodesAsTheLibrary(t *testing.T) {
 			if gotErr := Decode(encoded, got); (gotErr == nil) != (err == nil) || err == nil && !proto.Equal(got, want) {
 				t.Fatalf("%x: %v, %v; want %v, %v", encoded, got, gotErr, want, err)
 			}
+		}
+	}
+}
+
+// A request in several buffers decodes as a whole, and stays valid when the server reuses the buffers.
+func TestUnmarshalFromSeveralBuffers(t *testing.T) {
+	for _, want := range []proto.Message{
+		&pb.PutRequest{Key: []byte("key"), Value: []byte("a long value")},
+		&pb.DeleteRangeRequest{Key: []byte("a long key")},
+	} {
+		encoded, err := proto.Marshal(want)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := want.ProtoReflect().New().Interface()
+		err = NewCodec().Unmarshal(mem.BufferSlice{mem.SliceBuffer(encoded[:9]), mem.SliceBuffer(encoded[9:])}, got)
+		if clear(encoded); err != nil || !proto.Equal(got, want) {
+			t.Errorf("got %v, %v; want %v", got, err, want)
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (k *call) startsDirectly() bool {
 }
 
 // short reports whether a message is cheap enough to decode on the reader.
-func (m *message) short() bool { return len(m.body) <= directBytesMax && m.compressed == 0 }
+func (m *message) short() bool { return m.size() <= directBytesMax && m.compressed == 0 }
 
 // prepare marks the call as direct. The reader begins it in beginWhole, after releasing conn.mu.
 func (k *call) prepare() {

@@ -42,7 +42,7 @@
 // is bounded: outgoing frames by readyMax (or by one of a few bulk buffers, see bulk.go), and a
 // stream's messages by queuedMax plus the message that its handler is sending.
 //
-// An incomplete request holds only the bytes received, or a reused buffer of at most 1 KiB. The server
+// An incomplete request holds memory in proportion to the bytes received, or a reused buffer of at most 1 KiB. The server
 // stops reading from a client that doesn't read its responses, or that resets streams faster than
 // their handlers return, until the client has caught up. A stream is canceled at its deadline, or
 // when its client has read none of its data for StallTimeout, unless KeepStalled objects.

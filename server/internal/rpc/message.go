@@ -28,23 +28,42 @@ const prefixBytes = 5
 // message is an encoded message received from a client.
 type message struct {
 	compressed byte
-	body       []byte
+	full       [][]byte // the start of a long message, in buffers of bodyBytesMax
+	body       []byte   // the rest of the message
+}
+
+// bodyBytesMax is the size of each buffer of a long message. A direct call needs its message in one buffer.
+const bodyBytesMax = directBytesMax
+
+func (m *message) size() int { return len(m.full)*bodyBytesMax + len(m.body) }
+
+// appendBuffers appends the message's buffers to data. They stay valid until free is called.
+func (m *message) appendBuffers(data mem.BufferSlice) mem.BufferSlice {
+	for _, b := range m.full {
+		data = append(data, mem.SliceBuffer(b))
+	}
+	return append(data, mem.SliceBuffer(m.body))
 }
 
 // messageBytes is the overhead that each queued message counts against the stream's window. Without it, a client could
 // queue unlimited empty messages for a handler that doesn't read.
 const messageBytes = 64
 
-func (m *message) cost() int { return messageBytes + len(m.body) }
+func (m *message) cost() int { return messageBytes + m.size() }
 
-// free returns the body to the buffer pool.
-func (m *message) free() { freeBody(m.body) }
+// free returns the buffers to the pool.
+func (m *message) free() {
+	for _, b := range m.full {
+		freeBody(b)
+	}
+	freeBody(m.body)
+}
 
 // assembler reassembles a message from DATA frames.
 type assembler struct {
-	prefix [prefixBytes]byte
-	have   int    // bytes of the prefix received so far
-	body   []byte // grows as data arrives, regardless of the length in the prefix
+	prefix  [prefixBytes]byte
+	have    int // bytes of the prefix received so far
+	message     // grows as data arrives, regardless of the length in the prefix
 }
 
 // take consumes data up to the end of the current message, and returns the rest. If whole is true, m is the completed
@@ -61,22 +80,34 @@ func (a *assembler) take(data []byte, bytesMax int) (rest []byte, m message, who
 	if size > int64(bytesMax) {
 		return nil, m, false, status.Errorf(codes.ResourceExhausted, "grpc: received message larger than max (%d vs. %d)", size, bytesMax)
 	}
-	n := min(int(size)-len(a.body), len(data))
-	a.grow(n, int(size))
-	a.body = append(a.body, data[:n]...)
-	if len(a.body) < int(size) {
-		return data[n:], m, false, nil
+	for len(data) > 0 && a.size() < int(size) {
+		data = data[a.fill(data, int(size)-a.size()):]
 	}
-	m = message{a.prefix[0], a.body}
-	a.have, a.body = 0, nil
-	return data[n:], m, true, nil
+	if a.size() < int(size) {
+		return nil, m, false, nil
+	}
+	a.compressed = a.prefix[0]
+	m, *a = a.message, assembler{}
+	return data, m, true, nil
+}
+
+// fill copies up to missing bytes of data to the last buffer, and returns their number. A long message continues in a
+// new buffer, so that its earlier bytes are not copied again.
+func (a *assembler) fill(data []byte, missing int) int {
+	if len(a.body) == bodyBytesMax {
+		a.full, a.body = append(a.full, a.body), newBody(min(missing, bodyBytesMax))
+	}
+	size := min(len(a.body)+missing, bodyBytesMax)
+	n := min(size-len(a.body), len(data))
+	a.grow(n, size)
+	a.body = append(a.body, data[:n]...)
+	return n
 }
 
 // begun reports whether the assembler holds an incomplete message.
 func (a *assembler) begun() bool { return a.have > 0 }
 
-// grow makes room for n more bytes of a message of the given size. A message in a single frame is copied once. The
-// buffer of a longer message is at most twice as large as the data received.
+// grow makes room for n more bytes in a buffer of the given final size. The capacity doubles as data arrives.
 func (a *assembler) grow(n, size int) {
 	if len(a.body)+n <= cap(a.body) {
 		return
@@ -102,33 +133,33 @@ func freeBody(b []byte) {
 	}
 }
 
-// decode decompresses and unmarshals a message, and frees its body.
+// decode decompresses and unmarshals a message, and frees its buffers.
 func (k *call) decode(m message, into any) error {
-	codec, body := k.conn.server.Codec, m.body
+	data := m.appendBuffers(k.received[:0])
 	defer m.free()
 	if m.compressed != 0 {
-		var err error
-		if body, err = k.decompress(m); err != nil {
+		body, err := k.decompress(m.compressed, data)
+		if err != nil {
 			return err
 		}
+		data = append(data[:0], mem.SliceBuffer(body))
 	}
-	k.received[0] = mem.SliceBuffer(body)
-	if err := codec.Unmarshal(k.received[:], into); err != nil {
+	if err := k.conn.server.Codec.Unmarshal(data, into); err != nil {
 		return status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
 	}
 	return nil
 }
 
 // decompress decompresses a message. It stops at MessageBytesMax, whatever the compression ratio.
-func (k *call) decompress(m message) ([]byte, error) {
+func (k *call) decompress(format byte, data mem.BufferSlice) ([]byte, error) {
 	name, bytesMax := k.header.encoding, k.conn.server.MessageBytesMax
 	switch {
-	case m.compressed != 1:
-		return nil, status.Errorf(codes.Internal, "grpc: received unexpected payload format %d", m.compressed)
+	case format != 1:
+		return nil, status.Errorf(codes.Internal, "grpc: received unexpected payload format %d", format)
 	case name == "" || name == encoding.Identity:
 		return nil, status.Error(codes.Internal, "grpc: compressed flag set with identity or empty encoding")
 	}
-	from, err := encoding.GetCompressor(name).Decompress(mem.BufferSlice{mem.SliceBuffer(m.body)}.Reader())
+	from, err := encoding.GetCompressor(name).Decompress(data.Reader())
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "grpc: failed to decompress the message: %v", err)
 	}

@@ -35,7 +35,7 @@ func (k *call) beginStats() (end func(error)) {
 
 // decodeCounted decodes a message and reports it to the stats.Handler.
 func (k *call) decodeCounted(m message, into any) error {
-	size := len(m.body)
+	size := m.size()
 	err := k.decode(m, into)
 	if to := k.conn.server.Stats; to != nil && err == nil {
 		to.HandleRPC(k.ctx, &stats.InPayload{RecvTime: time.Now(), Payload: into, Length: size, CompressedLength: size, WireLength: size + prefixBytes})
