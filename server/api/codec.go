@@ -84,14 +84,14 @@ func (m *WatchMessage) marshal() (mem.BufferSlice, error) {
 func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	m, ok := v.(proto.Message)
 	switch {
-	case ok && len(data) == 1:
+	case !ok:
+		return c.proto.Unmarshal(data, v)
+	case len(data) == 1:
 		return Decode(data[0].ReadOnlyData(), m)
-	case ok && sharesInput(m):
-		parts := make([][]byte, len(data))
-		for i, b := range data {
-			parts[i] = b.ReadOnlyData()
-		}
-		return DecodeShared(bytes.Join(parts, nil), m)
 	}
-	return c.proto.Unmarshal(data, v)
+	parts := make([][]byte, len(data))
+	for i, b := range data {
+		parts[i] = b.ReadOnlyData()
+	}
+	return DecodeShared(bytes.Join(parts, nil), m)
 }

@@ -11,19 +11,11 @@ import (
 // Decode decodes a request into an empty message. It has a fast path for common puts and ranges, transactions of these,
 // and keep-alives, which takes a third of the protobuf library's time. The library decodes all other messages.
 func Decode(encoded []byte, request proto.Message) error {
-	if sharesInput(request) {
+	switch request.(type) {
+	case *pb.PutRequest, *pb.RangeRequest, *pb.TxnRequest:
 		encoded = bytes.Clone(encoded)
 	}
 	return DecodeShared(encoded, request)
-}
-
-// sharesInput reports whether DecodeShared may leave the request pointing into the encoded message.
-func sharesInput(request proto.Message) bool {
-	switch request.(type) {
-	case *pb.PutRequest, *pb.RangeRequest, *pb.TxnRequest:
-		return true
-	}
-	return false
 }
 
 // DecodeShared is like Decode, but the keys and values of a put, range or transaction may point into encoded.

@@ -43,6 +43,16 @@ func TestUnaryCall(t *testing.T) {
 	}
 }
 
+// A compressed message may fill several buffers. gzip's checksum verifies the content.
+func TestLongCompressedMessage(t *testing.T) {
+	body := make([]byte, 3*bodyBytesMax)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(body)
+	request := &testpb.SimpleRequest{Payload: &testpb.Payload{Body: body}}
+	if _, err := startServer(t).client(t).UnaryCall(within(t, poll.Limit), request, grpc.UseCompressor(gzip.Name)); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestStatus(t *testing.T) {
 	client := startServer(t).client(t)
 	for _, message := range []string{"", "plain", "100 % ü \n\t😈", strings.Repeat("long ", 500)} {
