@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"os/signal"
+	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -83,6 +84,9 @@ func serve(cfg server.Config) error {
 	defer signal.Stop(signals)
 	ended := make(chan struct{})
 	defer close(ended)
+	if !cfg.EnablePprof && cfg.LogLevel != "debug" {
+		runtime.MemProfileRate = 0 // no route serves the heap profile, which records a stack for most large allocations
+	}
 	go tuneGC(ended)
 	go keepSoftLimit(memoryBound(cfg), ended)
 	// grpc-go and the gateway print clients' mistakes on stderr, in lines that are
