@@ -98,7 +98,6 @@ func startEtcd(dir string, members int) (replbench.Cluster, error) {
 		c.done.Go(n.accept)
 		c.loops.Go(n.run)
 	}
-	time.Sleep(20 * time.Millisecond) // for the bootstrap entries
 	c.nodes[0].put(etcdEvent{campaign: true})
 	return c, wait(func() bool {
 		c.nodes[0].mu.Lock()
@@ -118,6 +117,9 @@ func (n *etcdNode) put(ev etcdEvent) {
 }
 
 func (n *etcdNode) run() {
+	for n.raw.HasReady() { // raft ignores a campaign until the bootstrap entries are applied
+		n.carryOut(n.raw.Ready())
+	}
 	clock := time.NewTicker(10 * time.Millisecond)
 	defer clock.Stop()
 	for {
