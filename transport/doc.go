@@ -33,6 +33,7 @@
 // entry data once. [DecodeFrame] and DecodeMessage do not copy entry data: the
 // entries alias the receive buffer and keep it alive. A frame holds one message, so
 // retained entries pin only a few dozen bytes each beyond their data.
+// [MessageFrameParts] yields the same frame without copying the last entry's data.
 //
 // # Handshake
 //

@@ -27,6 +27,7 @@ const EntriesMax = 1 << 16
 // [raft.Config.EntryBytesMax] to at most this value.
 const EntryBytesMax = 64<<20 - 512
 
+// appendEntries appends the encoding of the entries, except for the last entry's data.
 func appendEntries(dst []byte, prev raft.EntryID, entries []raft.Entry) []byte {
 	if len(entries) > EntriesMax {
 		panic(fmt.Sprintf("transport: %d entries in a message, at most %d fit", len(entries), EntriesMax))
@@ -42,7 +43,9 @@ func appendEntries(dst []byte, prev raft.EntryID, entries []raft.Entry) []byte {
 		dst = append(dst, byte(e.Type))
 		dst = le.AppendUint32(dst, uint32(len(e.Data)))
 		dst = le.AppendUint32(dst, e.CRC)
-		dst = append(dst, e.Data...)
+		if i < len(entries)-1 {
+			dst = append(dst, e.Data...)
+		}
 	}
 	return dst
 }

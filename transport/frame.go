@@ -58,14 +58,22 @@ func beginFrame(dst []byte, kind Kind) (frame []byte, start int) {
 	return append(dst, 0, 0, 0, 0, byte(kind), 0, 0, 0, 0, 0, 0, 0), len(dst)
 }
 
-func endFrame(dst []byte, start int) []byte {
+// endFrame completes the header at dst[start:]. The payload consists of the remainder of dst, followed by rest.
+func endFrame(dst []byte, start int, rest ...[]byte) []byte {
 	header, payload := dst[start:start+FrameHeaderBytes], dst[start+FrameHeaderBytes:]
-	kind := Kind(header[4])
-	if len(payload) > kind.PayloadMax() {
-		panic(fmt.Sprintf("transport: %v frame of %d bytes, at most %d fit", kind, len(payload), kind.PayloadMax()))
+	kind, length := Kind(header[4]), len(payload)
+	for _, part := range rest {
+		length += len(part)
 	}
-	binary.LittleEndian.PutUint32(header, uint32(len(payload)))
-	binary.LittleEndian.PutUint32(header[crcOffset:], frameCRC(header, payload))
+	if length > kind.PayloadMax() {
+		panic(fmt.Sprintf("transport: %v frame of %d bytes, at most %d fit", kind, length, kind.PayloadMax()))
+	}
+	binary.LittleEndian.PutUint32(header, uint32(length))
+	crc := frameCRC(header, payload)
+	for _, part := range rest {
+		crc = crc32.Update(crc, castagnoli, part)
+	}
+	binary.LittleEndian.PutUint32(header[crcOffset:], crc)
 	return dst
 }
 

@@ -73,10 +73,23 @@ const SnapshotMetaBytesMax = 64 << 10
 // an unknown type, with entries that are not contiguous after Prev, or with more than EntriesMax
 // entries.
 func AppendMessage(dst []byte, m *raft.Message) []byte {
+	f := fieldsOf(m)
+	return appendTail(append(appendHead(dst, f, m), lastData(m)...), f, m)
+}
+
+// lastData returns the data of m's last entry, or nil if m has no entries.
+func lastData(m *raft.Message) []byte {
+	if len(m.Entries) == 0 {
+		return nil
+	}
+	return m.Entries[len(m.Entries)-1].Data
+}
+
+// appendHead appends the part of m's encoding that precedes lastData.
+func appendHead(dst []byte, f fields, m *raft.Message) []byte {
 	if !knownType(m.Type) {
 		panic(fmt.Sprintf("transport: message of unknown type %d", m.Type))
 	}
-	f := fieldsOf(m)
 	le := binary.LittleEndian
 	flag := byte(0)
 	if m.Unsynced {
@@ -96,6 +109,15 @@ func AppendMessage(dst []byte, m *raft.Message) []byte {
 func AppendMessageFrame(dst []byte, m *raft.Message) []byte {
 	dst, start := beginFrame(dst, KindRaft)
 	return endFrame(AppendMessage(dst, m), start)
+}
+
+// MessageFrameParts returns the frame of [AppendMessageFrame] in parts, of which some may be empty. The parts include the
+// data of m's last entry without a copy.
+func MessageFrameParts(m *raft.Message) (first []byte, rest [][]byte) {
+	f, data := fieldsOf(m), lastData(m)
+	first, start := beginFrame(make([]byte, 0, MessageBytesHint(m)-len(data)), KindRaft)
+	rest = [][]byte{data, appendTail(nil, f, m)}
+	return endFrame(appendHead(first, f, m), start, rest...), rest
 }
 
 // MessageBytesHint estimates the size of m's frame, for preallocating a buffer.
@@ -142,6 +164,7 @@ func fieldsOf(m *raft.Message) fields {
 	return f
 }
 
+// appendFields appends the fields that precede lastData.
 func appendFields(dst []byte, f fields, m *raft.Message) []byte {
 	le := binary.LittleEndian
 	if f&hasLogEnd != 0 {
@@ -174,6 +197,12 @@ func appendFields(dst []byte, f fields, m *raft.Message) []byte {
 	if f&hasEntries != 0 {
 		dst = appendEntries(dst, m.Prev, m.Entries)
 	}
+	return dst
+}
+
+// appendTail appends the part of m's encoding that follows lastData.
+func appendTail(dst []byte, f fields, m *raft.Message) []byte {
+	le := binary.LittleEndian
 	if f&hasLife != 0 {
 		dst = appendLife(dst, m.Life)
 	}

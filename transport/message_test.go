@@ -96,6 +96,17 @@ func TestMessageRoundTrip(t *testing.T) {
 	}
 }
 
+func TestPartsFormTheFrame(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		m := drawMessage(t)
+		first, rest := MessageFrameParts(&m)
+		got, want := append(first, bytes.Join(rest, nil)...), AppendFrame(nil, KindRaft, AppendMessage(nil, &m))
+		if !bytes.Equal(got, want) {
+			t.Fatalf("frame\n got %x\nwant %x", got, want)
+		}
+	})
+}
+
 func TestMessageRoundTripRandom(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := drawMessage(t)

@@ -427,6 +427,27 @@ func TestQueue(t *testing.T) {
 	}
 }
 
+func TestQueueTreatsPartsAsOneFrame(t *testing.T) {
+	q := newQueue(3, 100)
+	q.openFor(nil)
+	put := func(wantDropped bool, wantFrames, wantBytes int) {
+		t.Helper()
+		dropped, _ := q.put(make([]byte, 10), false, make([]byte, 25), nil, make([]byte, 5))
+		if frames, bytes := q.depth(); dropped != wantDropped || frames != wantFrames || bytes != wantBytes {
+			t.Fatalf("dropped %t, and the queue has %d frames of %d bytes", dropped, frames, bytes)
+		}
+	}
+	put(false, 1, 40)
+	taken := q.take(nil)
+	if len(taken) != 3 {
+		t.Fatalf("took %d parts, want the 3 parts that aren't empty", len(taken))
+	}
+	put(false, 2, 80)
+	put(true, 2, 80) // the first part alone would fit
+	q.release(taken)
+	put(false, 2, 80)
+}
+
 // FuzzConnection feeds a member whole connections of arbitrary bytes, after a
 // proper Hello or without: it must neither panic nor hand anything over that is
 // not a proper frame.

@@ -48,11 +48,11 @@ func (t *Transport) startLink(id raft.NodeID) {
 	t.work.Go(l.deliverNotifications)
 }
 
-// put queues a frame, or counts the frame as dropped.
-func (l *link) put(frame []byte, immediate bool) {
+// put queues a frame, which may continue in rest, or counts the frame as dropped.
+func (l *link) put(frame []byte, immediate bool, rest ...[]byte) {
 	dropped, overflow := true, false
 	if c := l.send.Load(); c != nil {
-		dropped, overflow = c.queue.put(frame, immediate)
+		dropped, overflow = c.queue.put(frame, immediate, rest...)
 	}
 	if dropped {
 		l.stats.dropped.Add(1)

@@ -23,12 +23,14 @@ type queue struct {
 	ready chan struct{}
 
 	mu     sync.Mutex
-	frames [][]byte
+	frames [][]byte // a frame may consist of several consecutive elements
 	count  int
 	bytes  int
 	open   bool
 	full   bool // a frame was dropped since the queue was last empty
 	taken  bool // the writer is between take and release
+
+	takenCount int // the number of frames that the writer holds
 
 	writeNow directWrite // nil if the connection doesn't support direct writes
 }
@@ -43,18 +45,29 @@ func newQueue(framesMax, bytesMax int) *queue {
 
 // put queues a frame or, if immediate is true, may write it directly. dropped is true if the queue is closed or full.
 // overflow is true for the first frame that a full queue drops, and is not true again until the queue has drained.
-func (q *queue) put(frame []byte, immediate bool) (dropped, overflow bool) {
+//
+// If the frame continues in rest, all parts are queued or dropped together.
+func (q *queue) put(frame []byte, immediate bool, rest ...[]byte) (dropped, overflow bool) {
+	size := len(frame)
+	for _, part := range rest {
+		size += len(part)
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !q.open {
 		return true, false
 	}
-	if q.count > 0 && (q.count >= q.framesMax || q.bytes+len(frame) > q.bytesMax) {
+	if q.count > 0 && (q.count >= q.framesMax || q.bytes+size > q.bytesMax) {
 		overflow = !q.full
 		q.full = true
 		return true, overflow
 	}
-	q.add(frame, immediate)
+	q.add(frame, immediate && len(rest) == 0)
+	for _, part := range rest {
+		if len(part) > 0 { // an empty slice has another meaning for stream.send
+			q.frames, q.bytes = append(q.frames, part), q.bytes+len(part)
+		}
+	}
 	return false, false
 }
 
@@ -89,7 +102,7 @@ func (q *queue) take(empty [][]byte) [][]byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	taken := q.frames
-	q.frames, q.taken = empty[:0], true
+	q.frames, q.taken, q.takenCount = empty[:0], true, q.count
 	return taken
 }
 
@@ -98,9 +111,8 @@ func (q *queue) take(empty [][]byte) [][]byte {
 func (q *queue) release(frames [][]byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.taken = false
+	q.taken, q.count, q.takenCount = false, q.count-q.takenCount, 0
 	for _, f := range frames {
-		q.count--
 		q.bytes -= len(f)
 	}
 	if q.count == 0 {

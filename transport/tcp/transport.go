@@ -64,9 +64,14 @@ func (t *Transport) Send(to raft.NodeID, frame []byte) { t.send(to, frame, false
 // expensive than sending frames in batches.
 func (t *Transport) SendNow(to raft.NodeID, frame []byte) { t.send(to, frame, true) }
 
-func (t *Transport) send(to raft.NodeID, frame []byte, now bool) {
+// SendParts is like Send, but for a frame in parts ([transport.MessageFrameParts]).
+func (t *Transport) SendParts(to raft.NodeID, first []byte, rest [][]byte) {
+	t.send(to, first, false, rest...)
+}
+
+func (t *Transport) send(to raft.NodeID, frame []byte, now bool, rest ...[]byte) {
 	if l := t.link(to); l != nil {
-		l.put(frame, now)
+		l.put(frame, now, rest...)
 	}
 }
 
