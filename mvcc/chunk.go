@@ -16,15 +16,16 @@ const (
 )
 
 // chunk is a section of the history, the store's list of all versions of all keys. A chunk holds records, one per
-// version, in revision order and in one byte array. The array has no pointers, so the garbage collector doesn't
-// scan it. The key index points into the same array (see the type version), so each record is stored only once.
+// version, in revision order and in one byte array (but see chunk.shared). The array has no pointers, so the garbage
+// collector doesn't scan it. The key index points into the same array (see the type version), so each record is stored
+// only once.
 //
 // Invariants:
-//  1. data[:used] holds whole records in strictly increasing revision order.
+//  1. The first used bytes hold whole records in strictly increasing revision order.
 //  2. A written byte never changes, and data is never reallocated once readers can see it.
 //  3. live is the encoded size of the records to which the store's index points.
 //
-// The fields data and first are set at creation, and any goroutine may read them. The other non-atomic fields
+// The fields data, shared and first are set at creation, and any goroutine may read them. The other non-atomic fields
 // belong to the goroutine that writes to the store. The exception is chunk.used, which stops changing once a later
 // chunk exists and is then safe to read. The last chunk still grows, so a View keeps a copy of its length
 // (extent.tail).
@@ -43,8 +44,11 @@ const (
 // size that a compaction at or above the record's revision reclaims: the size of the version that the record
 // replaced, plus the record's own size if it is a tombstone.
 type chunk struct {
-	data  []byte
-	first Revision
+	data []byte
+	// shared, if not nil, is the value of the chunk's only record, in the caller's memory (share.go). Offsets and sizes
+	// count the value as if it followed data.
+	shared []byte
+	first  Revision
 
 	// The next two fields are shared with scans: snapshots and backups that read the chunks on other goroutines
 	// (scan.go).
@@ -57,6 +61,9 @@ type chunk struct {
 	deadAfter int64 // running total of record.dead, from the start of the history to the end of this chunk
 	crcs      chunkCRCs
 }
+
+// size returns the chunk's capacity in bytes.
+func (c *chunk) size() int { return len(c.data) + len(c.shared) }
 
 // record is one version of one key, decoded from a chunk. The key and value slices point into the chunk's memory.
 type record struct {
@@ -173,7 +180,11 @@ func (c *chunk) readAt(keyAt, keyBytes int, r *record) int {
 	r.dead = int64(uv())
 	valueBytes := int(uv())
 	end := p + valueBytes
-	r.value = c.data[p:end:end]
+	if end <= len(c.data) {
+		r.value = c.data[p:end:end]
+	} else {
+		r.value = c.shared[:valueBytes:valueBytes]
+	}
 	return end
 }
 

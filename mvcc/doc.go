@@ -57,6 +57,7 @@
 // order, so the list of chunks is the history, which watchers, hashes and snapshots
 // read sequentially. An index item (item.go) points to a key's newest record and to
 // a list of older ones. A read at a past revision searches the tree, then that list.
+// A large value can stay in the caller's buffer, with a chunk to itself ([Store.ShareValues]).
 //
 // Published data is immutable. A put appends a record and replaces the index item;
 // the new list of older versions shares its array with the old list, whose readers

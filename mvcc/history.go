@@ -78,6 +78,8 @@ type history struct {
 	chunkBytes int // target size of a chunk; a single large record may exceed it
 	generation int // incremented whenever compaction replaces the list
 	opened     int // chunks created since compaction last began to look for chunks to merge
+
+	sharedBytes int // see Store.ShareValues
 }
 
 // extent returns a snapshot of the current history.
@@ -99,16 +101,25 @@ func (h *history) append(r *record, deadBefore int64) version {
 		}
 		h.chunks[n-1].deadAfter = deadBefore
 	}
-	c := newChunk(h.nextSize(r), r.rev)
+	c, v := h.chunkWith(r)
 	h.opened++
 	// Views share the array behind h.chunks, but each sees only the elements that existed when it was created.
 	// This append therefore never writes to an element that a view can read.
 	h.chunks = append(h.chunks, c)
+	return v
+}
+
+// chunkWith returns a new chunk whose first record is r, and the record's location.
+func (h *history) chunkWith(r *record) (*chunk, version) {
+	if h.shares(r.value) {
+		return newSharedChunk(r)
+	}
+	c := newChunk(h.nextSize(r), r.rev)
 	v, ok := c.add(r)
 	if !ok {
 		panic("mvcc: record does not fit in the chunk allocated for it")
 	}
-	return v
+	return c, v
 }
 
 // join appends the chunks that a LoaderPart has filled. The store must not have readers yet.
@@ -127,7 +138,8 @@ func (h *history) join(chunks []*chunk, deadBefore int64) {
 }
 
 // nextSize returns the size of a new chunk for r. Sizes double up to the maximum, so that a small store
-// uses little memory.
+// uses little memory. They start again after a shared value, because the next such value would leave a large chunk
+// mostly empty.
 func (h *history) nextSize(r *record) int {
 	size := min(chunkBytesMin, h.chunkBytes)
 	if n := len(h.chunks); n > 0 {

@@ -23,14 +23,14 @@ type merge struct {
 // a snapshot or backup has yet to read c, a rewrite can't free c, so the threshold drops to an eighth.
 func (c *chunk) sparse() bool {
 	if c.scans.Load() > 0 {
-		return c.live < len(c.data)/8
+		return c.live < c.size()/8
 	}
-	return c.live < len(c.data)-len(c.data)/4
+	return c.live < c.size()-c.size()/4
 }
 
 // small reports whether c is less than half the maximum chunk size. A store's first chunks and the results of merges
 // can be small. A small chunk may be included in the merge of a sparse neighbor, but size alone never starts a merge.
-func (s *Store) small(c *chunk) bool { return 2*len(c.data) < s.log.chunkBytes }
+func (s *Store) small(c *chunk) bool { return 2*c.size() < s.log.chunkBytes }
 
 // tidyChunks is the number of new chunks after which CompactStep looks for chunks to merge even if no compaction
 // is pending. The search finds two kinds of chunk: those left partly empty because a large record didn't fit, and

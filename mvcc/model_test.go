@@ -65,8 +65,10 @@ type oldView struct {
 
 var smallChunks = mvcc.Options{ChunkBytes: 300}
 
-func newMachine() *machine {
-	m := &machine{store: mvcc.NewStore(smallChunks), replica: mvcc.NewStore(mvcc.Options{}), o: mvccmodel.New()}
+func newMachine() *machine { return newMachineWith(mvcc.NewStore(smallChunks)) }
+
+func newMachineWith(store *mvcc.Store) *machine {
+	m := &machine{store: store, replica: mvcc.NewStore(mvcc.Options{}), o: mvccmodel.New()}
 	exist := map[int64]bool{}
 	for _, id := range leaseIDs[:2] {
 		exist[id], m.o.Leases[id] = true, map[string]bool{}
@@ -301,8 +303,9 @@ func TestModel(t *testing.T) { rapid.Check(t, storeModel) }
 
 func FuzzModel(f *testing.F) { fuzz.Model(f, storeModel) }
 
-func storeModel(t *rapid.T) {
-	m := newMachine()
+func storeModel(t *rapid.T) { newMachine().runRandom(t) }
+
+func (m *machine) runRandom(t *rapid.T) {
 	actions := m.actions()
 	n := rapid.IntRange(20, 400).Draw(t, "steps")
 	for range n {

@@ -35,7 +35,7 @@ func (s *scan) close() {
 func (s *scan) retained() (bytes int64) {
 	for _, c := range s.chunks {
 		if c.retired.Load() {
-			bytes += int64(len(c.data))
+			bytes += int64(c.size())
 		}
 	}
 	return bytes

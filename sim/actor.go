@@ -223,6 +223,9 @@ func (n *Node) emit(out *replica.Output) {
 		n.setPeers(*out.Peers)
 	}
 	for _, f := range out.Frames {
+		for _, part := range f.Rest {
+			f.Frame = append(f.Frame, part...)
+		}
 		n.checker.checkPromise(f.To, f.Frame)
 		n.w.net.send(n.id, f.To, f.Frame)
 	}

@@ -163,6 +163,10 @@ type Config struct {
 	// HistoryChunkBytes is the maximum size of a chunk of MVCC history ([mvcc.Options]). Compaction
 	// rewrites the versions that remain in old, sparse chunks.
 	HistoryChunkBytes int
+	// ShareBuffers lets frames and the MVCC history refer to an entry of at least HistoryChunkBytes, instead of copying
+	// the entry. The driver must then send [OutFrame.Rest], and give each received frame its own allocation on the heap,
+	// which the driver never modifies or reuses.
+	ShareBuffers bool
 	// WatchStepEvents and CompactStepKeys bound the background work that the apply actor does before it
 	// checks its queue again: the events read for lagging watchers, and the keys visited by compaction.
 	WatchStepEvents, CompactStepKeys int
@@ -247,6 +251,8 @@ func (o *Output) Reset() {
 type OutFrame struct {
 	To    raft.NodeID
 	Frame []byte
+	// Rest holds the further parts of the frame, in order. It is nil unless Config.ShareBuffers is set.
+	Rest [][]byte
 	// Answers is true if the frame is a response to a frame from the recipient.
 	Answers bool
 }

@@ -222,8 +222,14 @@ func (a *Apply) apply(ev applyEvent, out *Output) {
 	_, costBefore := a.state.Cost()
 	a.committedAt = ev.CommittedAt
 	for i := range ev.Entries {
-		a.noteReplay(ev.Entries[i].Index)
-		if err := a.applyEntry(&ev.Entries[i]); err != nil {
+		e := &ev.Entries[i]
+		a.noteReplay(e.Index)
+		if slices.Contains(ev.Shared, e.Index) {
+			a.state.Store().ShareValues(len(e.Data))
+		}
+		err := a.applyEntry(e)
+		a.state.Store().ShareValues(0)
+		if err != nil {
 			out.Fatal = err
 			return
 		}

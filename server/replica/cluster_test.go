@@ -189,6 +189,9 @@ func (m *member) step(ev Event) {
 }
 
 func (m *member) send(f OutFrame) {
+	for _, part := range f.Rest {
+		f.Frame = append(f.Frame, part...)
+	}
 	frame, _, err := transport.DecodeFrame(f.Frame)
 	if err != nil {
 		m.c.t.Fatal(err)

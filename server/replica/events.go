@@ -84,6 +84,8 @@ type (
 	applyEvent struct {
 		Entries []raft.Entry
 		Bytes   int
+		// Shared lists the entries to which the MVCC history may refer (see soleEntries).
+		Shared []raft.Index
 		// CommittedAt is the Timing.Agreed of the last entry.
 		CommittedAt int64
 	}

@@ -54,6 +54,9 @@ func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 	c.receivedFrame = true
 	switch {
 	case ev.message != nil:
+		if entries := ev.message.Entries; len(entries) == 1 {
+			c.noteSole(entries[0].Index, entries[0].Data)
+		}
 		c.node.Receive(*ev.message)
 	case ev.forward != nil && len(ev.forward.items) == 0:
 		c.lag.notice(ev.from, c.now)
@@ -69,7 +72,13 @@ func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 func (c *Core) send(messages []raft.Message, out *Output) {
 	for i := range messages {
 		m := &messages[i]
-		out.Frames = append(out.Frames, OutFrame{To: m.To, Frame: messageFrame(m), Answers: m.Type.Answers()})
+		f := OutFrame{To: m.To, Answers: m.Type.Answers()}
+		if n := len(m.Entries); n > 0 && c.cfg.shares(m.Entries[n-1].Data) {
+			f.Frame, f.Rest = transport.MessageFrameParts(m)
+		} else {
+			f.Frame = messageFrame(m)
+		}
+		out.Frames = append(out.Frames, f)
 	}
 }
 

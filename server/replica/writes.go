@@ -184,6 +184,9 @@ func (c *Core) propose(out *Output) {
 		c.releaseIDs(own)
 		return
 	}
+	for i, data := range entries {
+		c.noteSole(first.Index+raft.Index(i), data)
+	}
 	last := first.Index + raft.Index(len(entries)) - 1
 	c.gate.Proposed(len(commands), uint64(last))
 	c.revoking.proposed(commands, last)
@@ -210,16 +213,16 @@ func (c *Core) entries(commands []state.Encoded) [][]byte {
 	var datas [][]byte
 	commandsMax := c.gate.CommandsMax(c.cfg.BatchCommandsMax)
 	for len(commands) > 0 {
-		n, bytes := 0, 0
+		n, bytes, names := 0, 0, 0
 		for n < len(commands) && n < commandsMax {
 			size := len(commands[n].Body)
 			if n > 0 && bytes+size > c.cfg.BatchBytesMax {
 				break
 			}
-			bytes += size
+			bytes, names = bytes+size, names+len(commands[n].Caller.Name)
 			n++
 		}
-		datas = append(datas, state.AppendBatch(make([]byte, 0, bytes+32*n+16), commands[:n]))
+		datas = append(datas, state.AppendBatch(make([]byte, 0, bytes+names+32*n+16), commands[:n]))
 		commands = commands[n:]
 	}
 	return datas

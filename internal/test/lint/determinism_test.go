@@ -27,6 +27,7 @@ var banned = map[string]string{
 	"math/rand":   "an injected *math/rand/v2.Rand",
 	"crypto/rand": "an injected *math/rand/v2.Rand",
 	"runtime":     "behaviour must not depend on the scheduler or the collector",
+	"weak":        "behaviour must not depend on the collector",
 	"unsafe":      "bytes that depend on the machine are not the same on every replica",
 	"maps":        "map order differs from run to run; range over sorted keys",
 }
@@ -37,7 +38,7 @@ var excepted = map[string][]string{
 	"internal/member/recovery":     {"time"},         // durations on the clock of its Host
 	"sim":                          {"time"},         // durations of options and of what a run took, as the command prints them
 	"server/state":                 {"time"},         // costs, which are computed from counts
-	"server/replica":               {"time"},         // the same, and durations on the member's clock
+	"server/replica":               {"time", "weak"}, // the same, and durations on the member's clock; weak pointers are only compared with live ones
 	"server/batch":                 {"time"},         // durations on the member's clock
 	"internal/member/batching":     {"time"},         // the same
 	"internal/disk/diskmodel":      {"time"},         // durations on its caller's clock

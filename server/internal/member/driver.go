@@ -241,9 +241,12 @@ func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actorSe
 		send, answer = d.network.SendNow, d.network.AnswerNow
 	}
 	for _, f := range out.Frames {
-		if f.Answers {
+		switch {
+		case f.Rest != nil:
+			d.network.SendParts(f.To, f.Frame, f.Rest)
+		case f.Answers:
 			answer(f.To, f.Frame)
-		} else {
+		default:
 			send(f.To, f.Frame)
 		}
 	}
