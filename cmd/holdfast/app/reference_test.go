@@ -39,7 +39,13 @@ const connectionIntroduction = `
 ## Connection flags
 
 Commands that connect to a cluster share these flags. A flag overrides its ~HOLDFAST_~ variable, and that variable
-overrides etcdctl's ~ETCDCTL_~ variable with the same suffix. A repeated ~--endpoints~ adds to the list.
+overrides etcdctl's ~ETCDCTL_~ variable with the same suffix.
+
+A repeated ~--endpoints~ adds only members of the last flag's cluster, with the same cluster ID and lineage. Other endpoints are
+ignored with a warning, so a caller can override a wrapper's default. An endpoint that doesn't respond belongs to the cluster that lists
+its URL. If no single cluster lists an unreachable last endpoint, the command uses only the last flag, and fails as with that flag alone.
+One comma-separated list skips this check and its requests. ~status~, ~health~, ~doctor~, ~support~, and ~endpoint~ without ~--cluster~
+use every endpoint.
 
 The help omits etcdctl's other connection flags, which work too: ~--discovery-srv~, ~--discovery-srv-name~, ~--insecure-discovery~,
 ~--insecure-transport~, ~--keepalive-time~ and ~--keepalive-timeout~, each with a variable such as ~HOLDFAST_DISCOVERY_SRV~, and

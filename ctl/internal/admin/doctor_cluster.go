@@ -54,6 +54,7 @@ func (d *doctor) surveyCluster(ctx context.Context, config clientv3.Config) {
 }
 
 func (d *doctor) checkCluster(ctx context.Context) {
+	d.flags.KeepAllEndpoints()
 	config, err := d.flags.Config(ctx)
 	if err != nil {
 		d.add(levelProblem, "cluster", err.Error(), "correct --endpoints, the certificates or the login")

@@ -57,6 +57,9 @@ func command(use, short string, run action) *cobra.Command {
 		if err := CheckFormat(f.Output); err != nil {
 			return err
 		}
+		if cmd.Parent().Name() == "endpoint" && !f.cluster {
+			f.KeepAllEndpoints()
+		}
 		endpoints, err := f.list(cmd.Context())
 		if err != nil {
 			return err

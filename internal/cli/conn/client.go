@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"strconv"
@@ -33,6 +34,8 @@ type Flags struct {
 	login                LoginFlags
 	Misread              error       // a variable that can't be read
 	given                *pflag.Flag // --endpoints
+	earlier              int         // how many of the Members precede the last --endpoints, until Config has checked them
+	stderr               func() io.Writer
 
 	sendBytesMax, recvBytesMax int // 0: the client's defaults
 }
@@ -71,14 +74,15 @@ func (f *Flags) etcdctlFlags() *pflag.FlagSet {
 	return flags
 }
 
-// endpointList is the value of --endpoints. A repeated flag adds to the list.
+// endpointList is the value of --endpoints. A repeated flag adds to the list, until Config drops other clusters.
 type endpointList struct {
 	pflag.Value
-	flag *pflag.Flag
+	flags *Flags
 }
 
 func (l endpointList) Set(text string) error {
-	if l.flag.Changed {
+	if l.flags.given.Changed {
+		l.flags.earlier = len(l.flags.Members())
 		text = l.String() + "," + text
 	}
 	return l.Value.Set(text)
@@ -103,7 +107,8 @@ func (f *Flags) bindEndpoints(cmd *cobra.Command) {
 		f.FromDNS.Domain = FromEnv("DISCOVERY_SRV")
 	}
 	f.given = cmd.Flags().Lookup("endpoints")
-	f.given.Value = endpointList{f.given.Value, f.given}
+	f.given.Value = endpointList{f.given.Value, f}
+	f.stderr = cmd.ErrOrStderr
 }
 
 // Discover looks up the endpoints in DNS if a domain is set and --endpoints is not given.
@@ -178,6 +183,13 @@ func (f *Flags) Config(ctx context.Context) (clientv3.Config, error) {
 		return clientv3.Config{}, cli.ExitWith(cli.ExitUsage, errors.New("--endpoints is empty"))
 	}
 	user, password, err := f.login.resolve()
+	if err == nil && f.earlier > 0 {
+		f.dropOtherClusters(ctx, f.clientConfig(secure, user, password))
+	}
+	return f.clientConfig(secure, user, password), err
+}
+
+func (f *Flags) clientConfig(secure *tls.Config, user, password string) clientv3.Config {
 	return clientv3.Config{
 		TLS: secure, Endpoints: f.Members(), DialTimeout: cmp.Or(f.dialTimeout, f.Timeout),
 		Username: user, Password: password, Token: f.login.token,
@@ -185,7 +197,7 @@ func (f *Flags) Config(ctx context.Context) (clientv3.Config, error) {
 		MaxCallSendMsgSize: f.sendBytesMax, MaxCallRecvMsgSize: f.recvBytesMax,
 		DialOptions: []grpc.DialOption{tryOtherMembers(len(f.Members())), UserAgent},
 		Logger:      zap.NewNop(), // the returned error says what went wrong
-	}, err
+	}
 }
 
 // UserAgent tells the commands from other Go clients in "holdfast top".

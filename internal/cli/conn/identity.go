@@ -1,0 +1,93 @@
+package conn
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+)
+
+// stragglerWait is how long other endpoints can delay a command once an endpoint of the last flag has responded.
+const stragglerWait = 250 * time.Millisecond
+
+// identity is an endpoint's statement about its cluster.
+type identity struct {
+	History
+	members func() *pb.MemberListResponse // nil after a failure; requested on demand, because the list can need a login
+}
+
+// identifyAll returns the identity of each endpoint that responds in time.
+func (f *Flags) identifyAll(ctx context.Context, config clientv3.Config, earlier, last []string) map[string]*identity {
+	asking, cancel := context.WithTimeout(ctx, f.Timeout)
+	defer cancel()
+	found := map[string]*identity{}
+	var mu sync.Mutex
+	var work sync.WaitGroup
+	for _, endpoint := range slices.Compact(slices.Sorted(slices.Values(config.Endpoints))) {
+		config.Endpoints = earlier // the first scheme applies to endpoints without a scheme
+		waitForOthers := unreachableAfter
+		if slices.Contains(last, endpoint) {
+			config.Endpoints = last
+			waitForOthers = stragglerWait
+		}
+		single := ForEndpoint(config, endpoint)
+		work.Go(func() {
+			history := f.historyAt(asking, single)
+			if history.Cluster == "" {
+				return
+			}
+			time.AfterFunc(waitForOthers, cancel)
+			mu.Lock()
+			defer mu.Unlock()
+			found[endpoint] = &identity{history, sync.OnceValue(func() *pb.MemberListResponse { return f.membersAt(ctx, single) })}
+		})
+	}
+	work.Wait()
+	return found
+}
+
+// historyAt prefers the public report, which needs neither a password nor a quorum. The result is empty after a failure.
+func (f *Flags) historyAt(ctx context.Context, single clientv3.Config) (h History) {
+	if report := f.FetchReport(ctx, single.TLS, single.Endpoints[0]); report != nil {
+		return History{report.Cluster, report.Lineage}
+	}
+	f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) error {
+		var header metadata.MD
+		resp, err := pb.NewMaintenanceClient(cc).Status(ctx, &pb.StatusRequest{}, grpc.Header(&header))
+		if err == nil {
+			h = History{strconv.FormatUint(resp.Header.GetClusterId(), 16), strings.Join(header.Get("holdfast-lineage"), "")}
+		}
+		return err
+	})
+	return h
+}
+
+func (f *Flags) membersAt(ctx context.Context, single clientv3.Config) (list *pb.MemberListResponse) {
+	f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+		list, err = pb.NewClusterClient(cc).MemberList(ctx, &pb.MemberListRequest{})
+		return err
+	})
+	return list
+}
+
+// ask sends a request to one endpoint. The credentials may be meant for another cluster, so they are sent only after a refusal.
+func (f *Flags) ask(ctx context.Context, single clientv3.Config, request func(context.Context, *grpc.ClientConn) error) {
+	send := func(ctx context.Context, c *clientv3.Client) error { return request(ctx, c.ActiveConnection()) }
+	anonymous := single
+	anonymous.Username = ""
+	anonymous.Password = ""
+	anonymous.Token = ""
+	switch status.Code(f.WithConfig(ctx, anonymous, send)) {
+	case codes.InvalidArgument, codes.PermissionDenied, codes.Unauthenticated:
+		_ = f.WithConfig(ctx, single, send) // the caller notices the missing response
+	}
+}

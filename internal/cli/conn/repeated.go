@@ -1,0 +1,95 @@
+package conn
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// A repeated --endpoints has two meanings. A runbook for etcdctl names one member with each flag, whereas the caller of
+// a wrapper overrides the wrapper's default cluster. The flags therefore add up only within the last flag's cluster.
+
+const commaAdvice = "to use all endpoints, pass one comma-separated list, as in --endpoints=A,B"
+
+// KeepAllEndpoints makes every --endpoints count, for a command that only reports on each endpoint.
+func (f *Flags) KeepAllEndpoints() { f.earlier = 0 }
+
+// dropOtherClusters removes each endpoint of an earlier flag that isn't known to belong to the last flag's cluster.
+// The last flag always counts, so a command treats an unreachable cluster as it does with a single flag.
+func (f *Flags) dropOtherClusters(ctx context.Context, config clientv3.Config) {
+	earlier := config.Endpoints[:f.earlier]
+	last := config.Endpoints[f.earlier:]
+	f.earlier = 0
+	if len(last) == 0 || !slices.ContainsFunc(earlier, func(e string) bool { return !slices.Contains(last, e) }) {
+		return
+	}
+	found := f.identifyAll(ctx, config, earlier, last)
+	target := lastCluster(found, earlier, last)
+	var kept []string
+	for _, endpoint := range earlier {
+		objection := whyExcluded(endpoint, found[endpoint], target)
+		if objection == "" || slices.Contains(last, endpoint) {
+			kept = append(kept, endpoint)
+			continue
+		}
+		fmt.Fprintf(f.stderr(), "Warning: ignoring the endpoint %s: %s; %s\n", cli.Visible(endpoint), cli.Visible(objection), commaAdvice)
+	}
+	f.Endpoints = strings.Join(append(kept, last...), ",")
+}
+
+// lastCluster returns a member of the last flag's cluster, or nil. Unreachable endpoints belong to the only cluster
+// that lists any of them.
+func lastCluster(found map[string]*identity, earlier, last []string) (target *identity) {
+	for _, endpoint := range last {
+		if found[endpoint] != nil {
+			return found[endpoint]
+		}
+	}
+	for _, endpoint := range earlier {
+		id := found[endpoint]
+		if id == nil || target != nil && id.History == target.History {
+			continue
+		}
+		if slices.ContainsFunc(last, func(e string) bool { return len(advertisers(id.members(), e)) > 0 }) {
+			if target != nil {
+				return nil
+			}
+			target = id
+		}
+	}
+	return target
+}
+
+// whyExcluded returns "" for an endpoint of target's cluster. id is nil if the endpoint didn't respond.
+func whyExcluded(endpoint string, id, target *identity) string {
+	switch {
+	case target == nil:
+		return "the last --endpoints doesn't respond, and isn't known to belong to the same cluster"
+	case id == nil:
+		// A URL that target advertises for itself, such as localhost:2379, may mean another cluster on this machine.
+		list := target.members()
+		if ids := advertisers(list, endpoint); len(ids) == 0 || slices.Contains(ids, list.Header.GetMemberId()) {
+			return "that endpoint doesn't respond, and isn't known to belong to the cluster of the last --endpoints"
+		}
+	case id.History != target.History: // a missing lineage differs too: etcd and its imported copy can share a cluster ID
+		return fmt.Sprintf("that endpoint belongs to %s, but the last --endpoints belongs to %s", id.Describe(), target.Describe())
+	}
+	return ""
+}
+
+// advertisers returns the IDs of the members that have the endpoint as a client URL. The endpoint's scheme is optional.
+func advertisers(list *pb.MemberListResponse, endpoint string) (ids []uint64) {
+	endpoint = strings.TrimSuffix(endpoint, "/")
+	for _, m := range list.GetMembers() {
+		if slices.ContainsFunc(m.ClientURLs, func(url string) bool { return url == endpoint || strings.HasSuffix(url, "://"+endpoint) }) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,41 @@
+package conn
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+func TestEarlierEndpointsThatCount(t *testing.T) {
+	// The first URL is the responding member's own.
+	member := func(cluster, lineage string, urls ...string) *identity {
+		list := &pb.MemberListResponse{Header: &pb.ResponseHeader{MemberId: 1}}
+		for i, url := range urls {
+			list.Members = append(list.Members, &pb.Member{ID: uint64(i + 1), ClientURLs: []string{"http://" + url}})
+		}
+		return &identity{History{cluster, lineage}, func() *pb.MemberListResponse { return list }}
+	}
+	found := map[string]*identity{
+		"a": member("1", "1", "a", "b", "down"), "b": member("1", "1", "b", "a", "down"),
+		"restored": member("1", "2", "restored", "down"), "etcd": member("1", "", "etcd"),
+		"other": member("2", "3", "other"), "tunnel": member("3", "4", "localhost", "localhost"),
+	}
+	for flags, want := range map[string]string{
+		"a other restored etcd down unknown b": "a down",
+		"a other b down":                       "a b",
+		"a b unknown":                          "",
+		"a restored down":                      "",
+		"other a unknown,b":                    "a",
+		"localhost tunnel":                     "",
+	} {
+		all := strings.Fields(flags)
+		earlier := all[:len(all)-1]
+		target := lastCluster(found, earlier, strings.Split(all[len(all)-1], ","))
+		kept := slices.DeleteFunc(earlier, func(e string) bool { return whyExcluded(e, found[e], target) != "" })
+		if got := strings.Join(kept, " "); got != want {
+			t.Errorf("%s: kept %q, want %q", flags, got, want)
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+)
+
+// withEndpoints runs a command with one --endpoints for each endpoint.
+func withEndpoints(t *testing.T, line string, endpoints ...string) (stdout, stderr string, code int) {
+	cmd := exec.CommandContext(patient(t), serverBinary, words(line+" --endpoints="+strings.Join(endpoints, " --endpoints="))...)
+	var said strings.Builder
+	cmd.Env = toolEnv
+	cmd.Stderr = &said
+	out, _ := cmd.Output() // the code is returned
+	return string(out), said.String(), cmd.ProcessState.ExitCode()
+}
+
+func TestRepeatedEndpointsStayInTheLastCluster(t *testing.T) {
+	needsHoldfastCommands(t)
+	t.Parallel()
+	for name, binary := range map[string]string{"holdfast": serverBinary, "etcd": etcdBinary} {
+		t.Run(name, func(t *testing.T) {
+			other := startBinary(t, binary, 1).Members[0].ClientURL
+			c := startBinary(t, binary, 3, "--bcrypt-cost=4")
+			up := c.Members[0].ClientURL
+			down := c.Members[2].ClientURL
+			enableAuth(t, connect(t, up))
+			for _, line := range []string{"status", "endpoint status"} {
+				if out, said, _ := withEndpoints(t, line, other, up); !strings.Contains(out, other) || strings.Contains(said, "ignoring") {
+					t.Errorf("%s omits %s:\n%s%s", line, other, out, said)
+				}
+			}
+			put := func(want int, endpoints ...string) {
+				t.Helper()
+				_, said, code := withEndpoints(t, "put k v --user root:secret", endpoints...)
+				if code != want || !strings.Contains(said, "ignoring the endpoint "+other) || !strings.Contains(said, "comma-separated") {
+					t.Errorf("%q: got exit code %d, want %d with a warning:\n%s", endpoints, code, want, said)
+				}
+			}
+			put(0, other, up)
+			put(69, other, proc.UnusedAddress(t))
+			must(0, c.Members[2].Stop(poll.Limit))(t)
+			poll.Within(t, poll.Limit, func() error { // a busy machine can delay the election, or an endpoint's identity
+				if _, said, code := withEndpoints(t, "put k v --user root:secret", other, up, down); code != 0 {
+					return fmt.Errorf("exit code %d: %s", code, said)
+				}
+				return nil
+			})
+			if _, said, code := withEndpoints(t, "get k --user root:secret", down, up); code != 0 || said != "" {
+				t.Errorf("an earlier member that is down: exit code %d: %s", code, said)
+			}
+			if got := must(connect(t, other).Get(patient(t), "k"))(t); got.Count != 0 {
+				t.Error("a put reached the overridden cluster")
+			}
+		})
+	}
+}
