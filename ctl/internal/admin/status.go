@@ -35,6 +35,7 @@ with "holdfast doctor".
 The links between members are listed if any is one-way, relayed or down. Such a link is a
 warning, and doesn't change the exit code either. Nor do the lines about the last change of
 leader, with its reason, and about members whose processes were paused in the last day.
+Those lines go to standard error; with -o json, they are fields of the members.
 
 The command needs no quorum. If no member can list the others, or login is impossible, the
 table shows only the given endpoints, so pass all of them.
@@ -61,11 +62,12 @@ func newStatus() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		f.KeepAllEndpoints()
 		config, err := f.Config(cmd.Context())
 		if err != nil {
 			return err
 		}
-		view := &statusView{flags: &f, config: config, out: out, color: cli.WantColor(out.W)}
+		view := &statusView{flags: &f, config: config, out: out, notes: cmd.ErrOrStderr(), color: cli.WantColor(out.W)}
 		if every <= 0 {
 			return view.show(cmd.Context())
 		}
@@ -81,6 +83,7 @@ type statusView struct {
 	flags   *conn.ClientFlags
 	config  clientv3.Config
 	out     *cli.Printer
+	notes   io.Writer // for past events, which a script would mistake for rows
 	color   bool
 	session *conn.Session
 	members []*pb.Member // of the last list
@@ -121,7 +124,11 @@ func (v *statusView) print(rows []memberStatus) error {
 	if v.out.JSON {
 		return json.NewEncoder(v.out.W).Encode(rows)
 	}
-	return printStatus(v.out.W, rows, v.color)
+	err := printStatus(v.out.W, rows, v.color)
+	if events := eventsOf(rows); len(events) > 0 {
+		fmt.Fprintf(v.notes, "\n%s\n", strings.Join(events, "\n"))
+	}
+	return err
 }
 
 var errNoLogin = errors.New("login is impossible without a quorum, so only the endpoints' public reports are shown")
@@ -143,6 +150,9 @@ func (v *statusView) watch(ctx context.Context, every time.Duration) error {
 	for {
 		var page bytes.Buffer
 		v.out.W = &page
+		if cli.IsTerminal(screen) { // the redraw would erase standard error
+			v.notes = &page
+		}
 		err := v.show(ctx)
 		var wrongUser *conn.LoginError
 		if errors.As(err, &wrongUser) || ctx.Err() != nil {
@@ -189,9 +199,6 @@ func printStatus(w io.Writer, rows []memberStatus, color bool) error {
 	var text strings.Builder
 	if line := linksLine(linksOf(rows)); line != "" {
 		fmt.Fprintf(&text, "\n%s\n", line)
-	}
-	if events := eventsOf(rows); len(events) > 0 {
-		fmt.Fprintf(&text, "\n%s\n", strings.Join(events, "\n"))
 	}
 	for _, f := range findingsOf(rows) {
 		if color && f.Problem {

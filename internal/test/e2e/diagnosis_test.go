@@ -115,7 +115,10 @@ func TestEveryChangeOfLeaderHasAReason(t *testing.T) {
 			}
 			must(0, c.WaitReady(patient(t)))(t)
 			awaitRead(t, leader)
-			status, _ := holdfast(t, "status", "--endpoints="+leader.ClientURL)
+			table, status, _ := withEndpoints(t, "status", leader.ClientURL)
+			if strings.Contains(table, "last change of leader") || strings.Contains(table, "was paused for") {
+				t.Fatalf("a script would take an event for a row:\n%s", table)
+			}
 			return errors.Join(mismatch(c.LogTails(200), `"(leader changed|raft: leader lost)".*"reason":"`+logged), mismatch(status, "from "+leader.Name+" .*reason: "+shown))
 		})
 	}
