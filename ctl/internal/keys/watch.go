@@ -37,7 +37,7 @@ line of JSON for each current key. $HOLDFAST_WATCH_COUNT is the number of keys, 
 KEY doesn't exist, and $HOLDFAST_WATCH_REVISION is their revision. A failed COMMAND runs again
 after the next write. If COMMAND is safe to repeat, pass --retry, which doesn't wait for a write.
 After the first run, watch continues through outages, compactions and restores. When watch is
-stopped, the process group of a running COMMAND gets SIGTERM, and SIGKILL 10s later.` + binaryHelp,
+stopped, a running COMMAND and its descendants get SIGTERM, and SIGKILL 10s later.` + binaryHelp,
 		Example: `  holdfast watch greeting
   holdfast watch --prefix /services/ --initial      # the current keys, then each change
   holdfast watch --prefix /services/ --revision 1   # from the beginning
@@ -86,6 +86,13 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	defer s.Close()
+	queue := newOutputQueue(queueBytesMax)
+	out.W = queue
+	return queue.relay(cmd.OutOrStdout(), func() error { return f.print(s, scope, out) })
+}
+
+// print prints the current keys if --initial is set, and then the changes.
+func (f *watchFlags) print(s *conn.Session, scope keyspace.Scope, out *cli.Printer) error {
 	cursor := &keyspace.Cursor{Client: s.Client, Timeout: f.Timeout, Scope: scope, Next: f.revision}
 	if f.initial {
 		resp, err := cursor.Read(s.Context)

@@ -19,7 +19,15 @@ const groupPoll = 10 * time.Millisecond
 //
 // The group gets the terminal when it is stopped for using the terminal. If Ctrl-C then reaches the group alone,
 // RunGroup stops the rest of the group once cmd has exited, and returns interrupted.
+//
+// Under lock or elect, cmd stays in this process's group instead, so that no descendant outlives the lock. The signals
+// then go to cmd and its descendants.
 func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrupted bool, err error) {
+	guard := startGuard()
+	defer guard.dismiss()
+	if underLock() {
+		return false, runEnclosed(ctx, cmd, grace, guard)
+	}
 	j := newJob(cmd)
 	defer j.Close()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTTOU) // a child inherits ignored signals, but not handlers
@@ -29,6 +37,7 @@ func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrup
 		return false, err
 	}
 	j.group = cmd.Process.Pid
+	guard.cover(j.group)
 	_ = cmd.Process.Release() // reap waits for the process
 	reaped := make(chan struct{})
 	go func() {

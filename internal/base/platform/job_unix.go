@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +29,7 @@ type Job struct {
 	terminal    int       // file descriptor, or -1
 	lender      int       // the process group to which the terminal returns
 	sentinel    *sentinel // runs from the handover of the terminal to the command's exit
+	guard       *guard    // nil unless the job is nested in another job
 	exited      bool      // the command was reaped
 	interrupted bool      // SIGINT killed the sentinel
 }
@@ -56,6 +56,9 @@ func newJob(cmd *exec.Cmd) *Job {
 }
 
 // StartJob starts cmd with this process's standard streams. On Linux, the command is killed if this process dies.
+//
+// A job that is nested in another job still needs its own group, because its lock can be lost alone. That whole group
+// is killed if this process dies, so the end of the outer job leaves no process behind.
 func StartJob(cmd *exec.Cmd) (*Job, error) {
 	j := newJob(cmd)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
@@ -63,6 +66,9 @@ func StartJob(cmd *exec.Cmd) (*Job, error) {
 		cmd.SysProcAttr.Foreground, cmd.SysProcAttr.Ctty = true, j.terminal
 	}
 	adoptOrphans()
+	if underLock() {
+		j.guard = startGuard()
+	}
 	// A child inherits ignored signals, but not handlers.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP, syscall.SIGPIPE)
 	err := cmd.Start()
@@ -72,8 +78,9 @@ func StartJob(cmd *exec.Cmd) (*Job, error) {
 		return nil, err
 	}
 	j.group = cmd.Process.Pid
+	j.guard.cover(j.group)
 	if cmd.SysProcAttr.Foreground {
-		j.sentinel = startSentinel(j.group)
+		j.sentinel = startSentinel(j.group, awaitCtrlC)
 	}
 	go j.reap(-1)
 	return j, nil
@@ -132,7 +139,7 @@ func (j *Job) resume(cause syscall.Signal) {
 	case owner == syscall.Getpgrp(), isOuterGroup(owner):
 		j.lender = owner
 		if j.sentinel == nil && !j.exited { // a later sentinel would keep the group from becoming empty
-			j.sentinel = startSentinel(j.group)
+			j.sentinel = startSentinel(j.group, awaitCtrlC)
 		}
 		_ = unix.IoctlSetPointerInt(j.terminal, unix.TIOCSPGRP, j.group)
 	default:
@@ -159,13 +166,9 @@ func (j *Job) Running() bool { return !errors.Is(syscall.Kill(-j.group, 0), sysc
 // Processes returns the name and ID of each process of the job, as in "gzip (812)". It returns nil on a system without
 // Linux's /proc, and can block.
 func (j *Job) Processes() (found []string) {
-	paths, _ := filepath.Glob("/proc/[0-9]*/stat")
-	for _, path := range paths {
-		data, _ := os.ReadFile(path) // "ID (NAME) STATE PARENT GROUP ...", where NAME can contain any character
-		id, rest, _ := strings.Cut(string(data), " (")
-		end := strings.LastIndexByte(rest, ')')
-		if fields := strings.Fields(rest[end+1:]); end >= 0 && len(fields) > 2 && fields[2] == strconv.Itoa(j.group) {
-			found = append(found, fmt.Sprintf("%s (%s)", rest[:end], id))
+	for _, p := range processesFromProc() {
+		if p.group == j.group {
+			found = append(found, fmt.Sprintf("%s (%d)", p.name, p.id))
 		}
 	}
 	return found
@@ -182,6 +185,7 @@ func (j *Job) reclaimTerminal() {
 
 // Close takes the terminal back from a job that has ended.
 func (j *Job) Close() {
+	j.guard.dismiss()
 	if j.terminal >= 0 {
 		j.reclaimTerminal()
 		_ = unix.Close(j.terminal)

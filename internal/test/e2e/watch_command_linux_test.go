@@ -144,18 +144,36 @@ func TestWatchCommandDownloadsOnlyChanges(t *testing.T) {
 	f.put("k/large", strings.Repeat("x", large))
 	f.put("k", "first")
 	j := f.start(`exec "$H" watch k --prefix -- sh -c 'echo $HOLDFAST_WATCH_COUNT keys'`, false)
-	bytesRead := func() (n int) {
-		must(fmt.Sscanf(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/io", j.cmd.Process.Pid)))(t)), "rchar: %d", &n))(t)
-		return n
-	}
 	j.prints(t, "2 keys")
-	before := bytesRead()
+	before := j.bytesRead(t)
 	for n := 3; n < 6; n++ {
 		f.put("k", "first")
 		f.put(fmt.Sprint("k/", n), "v")
 		j.prints(t, fmt.Sprint(n, " keys"))
 	}
-	if got := bytesRead() - before; got >= large {
+	if got := j.bytesRead(t) - before; got >= large {
 		t.Errorf("six small puts made watch read %d bytes", got)
 	}
+}
+
+func TestWatchOutlastsACompactionBehindASlowReader(t *testing.T) {
+	const events, size = 24, 1 << 20 // more than gRPC's largest window
+	f := newWatchFixture(t)
+	j := f.start(`exec "$H" watch k --revision 1 > >(head -n1; until [ -e gate ] || ! kill -0 $$; do sleep .1; done
+		echo "$(grep -c -m`+fmt.Sprint(events)+` PUT) events")`, false)
+	j.prints(t, "first")
+	c := connect(t, f.member.ClientURL)
+	var revision int64
+	for i := range events {
+		revision = must(c.Put(patient(t), "k", strings.Repeat("x", size)))(t).Header.Revision
+		poll.Until(t, "watch to receive the event", func() bool { return j.bytesRead(t) > (i+1)*size })
+	}
+	must(c.Compact(patient(t), revision))(t)
+	f.write("gate", "")
+	j.prints(t, fmt.Sprint(events, " events"))
+}
+
+func (j *shellJob) bytesRead(t *testing.T) (n int) {
+	must(fmt.Sscanf(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/io", j.cmd.Process.Pid)))(t)), "rchar: %d", &n))(t)
+	return n
 }

@@ -1,0 +1,67 @@
+//go:build unix
+
+package platform
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// process is a row of the system's process table.
+type process struct {
+	id, parent, group int
+	name              string
+	zombie            bool
+}
+
+// parseProcess reads "ID (NAME) STATE PARENT GROUP ...", the format of /proc/ID/stat. NAME can contain any character.
+func parseProcess(stat string) (p process, ok bool) {
+	id, rest, _ := strings.Cut(stat, " (")
+	end := strings.LastIndexByte(rest, ')')
+	if end < 0 {
+		return p, false
+	}
+	p, ok = parseColumns(id + rest[end+1:])
+	p.name = rest[:end]
+	return p, ok
+}
+
+// parseColumns reads "ID STATE PARENT GROUP".
+func parseColumns(line string) (p process, ok bool) {
+	var state string
+	_, err := fmt.Sscan(line, &p.id, &state, &p.parent, &p.group)
+	p.zombie = strings.HasPrefix(state, "Z")
+	return p, err == nil && p.id > 0
+}
+
+// procFile returns "" if the process has ended, if access is denied, or if the system lacks Linux's /proc.
+func procFile(id int, name string) string {
+	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", id, name))
+	return string(data)
+}
+
+// processesFromProc returns nil on a system without Linux's /proc.
+func processesFromProc() (table []process) {
+	paths, _ := filepath.Glob("/proc/[0-9]*")
+	for _, path := range paths {
+		data, _ := os.ReadFile(path + "/stat")
+		if p, ok := parseProcess(string(data)); ok {
+			table = append(table, p)
+		}
+	}
+	return table
+}
+
+// processesFromPS returns the processes without their names, or nil if ps fails.
+func processesFromPS() (table []process) {
+	out, _ := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "stat=", "-o", "ppid=", "-o", "pgid=").Output()
+	for line := range strings.Lines(string(out)) {
+		if p, ok := parseColumns(line); ok {
+			table = append(table, p)
+		}
+	}
+	return table
+}
