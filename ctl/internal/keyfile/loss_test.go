@@ -15,6 +15,12 @@ func TestImportNamesLosses(t *testing.T) {
 	}{
 		{"a.yaml", "a: &n null\nb: [~, *n]\nc:\n", Losses{lostNull: {"a", "b.0", "b.1", "c"}}},
 		{"a.json", `{"a": null, "b": "[]", "c": {"1": "x", "0": "y"}}`, Losses{lostNull: {"a"}, lostString: {"b"}, lostMapping: {"c"}}},
+		{"a.yaml", "a: &n 0644\nb: [1_000, *n, -0x1F, 0b11]\nc: 1:30\nd: .inf\ne: !!int '010'\nf: 0.000_1\n",
+			Losses{lostNumber: {"a", "b.0", "b.1", "b.2", "b.3", "c", "d", "e", "f"}}},
+		{"a.yaml", "a: '0644'\nb: [0, 007, 089, 100, -1.50, 1e3, 1_a, 10.0.0.1, 2026-01-02]\nc: 80:80\nd: !!str 0644\n", Losses{}},
+		{"a.toml", "a = 0o644\nb = 1_000.5\nc = '1_000'\nd = 12:30:00\ne = 10\n", Losses{lostNumber: {"a", "b"}}},
+		{"a.json", `{"a": "0644"}`, Losses{}},
+		{"a.properties", "a=0644\n", Losses{}},
 		{"a.env", "A='[]'\nB=[1]\n", Losses{lostString: {"A"}}},
 		{"a.properties", "a={}\n", Losses{lostString: {"a"}}},
 		{"a.toml", "'a/b' = 1\n['c.d']\ne = 1\nf = 2\n", Losses{lostName: {"a/b", "c.d"}}},

@@ -206,6 +206,8 @@ func (r *reader) checkLosses(path []string, n *yaml.Node, list []field) {
 	switch {
 	case n.Tag == "!!null":
 		lose(lostNull)
+	case (n.Style == 0 || n.Tag == "!!int" || n.Tag == "!!float") && specialNumber.MatchString(n.Value):
+		lose(lostNumber)
 	case n.Kind == yaml.ScalarNode && isEmptyCollection(n.Value):
 		lose(lostString)
 	case n.Kind == yaml.MappingNode && len(list) > 0 && !slices.ContainsFunc(list, notIndex):

@@ -173,7 +173,12 @@ func (p *tomlParser) value(n *yaml.Node, v *unstable.Node, depth int) (err error
 		if v.Kind != unstable.String && toml.Unmarshal([]byte("v="+n.Value), new(struct{ V any })) != nil {
 			return errorAtOffset(p.text, int(v.Raw.Offset), "invalid TOML: %s is not a valid number or date; correct it, or put it in quotes", shown(n.Value))
 		}
-		if v.Kind == unstable.String {
+		switch v.Kind {
+		case unstable.Integer:
+			n.Tag = "!!int"
+		case unstable.Float:
+			n.Tag = "!!float"
+		case unstable.String:
 			source := p.syntax.Raw(v.Raw)
 			if source[0] == '\'' { // a literal string has no escapes
 				n.Style = yaml.SingleQuotedStyle
