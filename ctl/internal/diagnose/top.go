@@ -6,20 +6,23 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
 )
 
 const topHelp = `Show the clients of all members, the busiest keys, and the latest slow and failed requests.
-At a terminal, the view is refreshed until Ctrl-C. With --once, with -o json or in a pipe,
+At a terminal, the view is refreshed until q or Ctrl-C. With --once, with -o json or in a pipe,
 the command observes one interval and exits.
 
 A row is a client: a host, a user and a library, with all its connections, including those
@@ -54,7 +57,7 @@ func newTop() *cobra.Command {
 			return err
 		}
 		if screen, ok := out.W.(*os.File); ok && term.IsTerminal(int(screen.Fd())) && !once && !out.JSON {
-			ctx, stop := cli.UntilSignal(cli.CommandContext(cmd))
+			ctx, stop := untilQuit(cli.CommandContext(cmd))
 			defer stop()
 			return refresh(ctx, screen, cluster, &q)
 		}
@@ -75,6 +78,23 @@ func prepare(cmd *cobra.Command, f *conn.ClientFlags, invalid error) (*cli.Print
 	}
 	config, err := f.Config(cli.CommandContext(cmd))
 	return out, Cluster{&f.Flags, config}, err
+}
+
+// untilQuit returns a context that the key q or a signal cancels. stop returns once the terminal is restored.
+func untilQuit(parent context.Context) (_ context.Context, stop func()) {
+	signaled, unsubscribe := signal.NotifyContext(parent, append(cli.EndSignals(), syscall.SIGQUIT)...)
+	ctx, cancel := context.WithCancel(signaled)
+	restored := make(chan struct{})
+	go func() {
+		defer close(restored)
+		platform.AwaitKey(ctx, "q")
+		cancel()
+	}()
+	return ctx, func() {
+		cancel()
+		<-restored
+		unsubscribe()
+	}
 }
 
 // refresh redraws the view until ctx ends. Once a member has reported, an outage is shown and doesn't end the view.
