@@ -22,6 +22,7 @@ func TestArchivesOfReleases(t *testing.T) {
 		{"406f07d2", "31081054822972", numberedKeys{298, "six", "by-alice"}},
 		{"302dcab5", "31081054822980", keysOf302dcab5},
 		{"75b31be2", "31081054822986", keysOf75b31be2},
+		{"1ffe4fa5", "31081054822992", keysOf1ffe4fa5},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			name, dir := filepath.Join("testdata", "archives", c.commit), t.TempDir()
@@ -53,6 +54,7 @@ func TestDataUpgradedByReleases(t *testing.T) {
 	}{
 		{"302dcab5", 31081054822980, 1997121444, keysOf302dcab5},
 		{"75b31be2", 31081054822986, 1303204557, keysOf75b31be2},
+		{"1ffe4fa5", 31081054822992, 4013569723, keysOf1ffe4fa5},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			member := newMember(t)
@@ -74,7 +76,11 @@ type numberedKeys struct {
 	key1, key150 string
 }
 
-var keysOf302dcab5, keysOf75b31be2 = numberedKeys{297, "c5", "written-by-0.5"}, numberedKeys{296, "0.6-c", "sixth"}
+var (
+	keysOf302dcab5 = numberedKeys{297, "c5", "written-by-0.5"}
+	keysOf75b31be2 = numberedKeys{296, "0.6-c", "sixth"}
+	keysOf1ffe4fa5 = numberedKeys{295, "0.7-c", "0.7"}
+)
 
 func wantNumberedKeys(t *testing.T, member *proc.Member, want numberedKeys) {
 	t.Helper()

@@ -34,7 +34,7 @@ var (
 	subcommandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z0-9-]*) +\S`)
 	flagLine       = regexp.MustCompile(`(?m)^(?:  -(\w), |      |  )--([a-z0-9-]+)(?:\[=true\|false\]| '| (\w+)|  )`)
 	// commandList matches a section of a help text that lists commands.
-	commandList = regexp.MustCompile(`(?m)^(?:Available Commands|Additional Commands|Server|Keys|Cluster|Access control|Backup and recovery|Simulation and testing|Benchmarks):\n(?:  .*\n)+`)
+	commandList = regexp.MustCompile(`(?m)^(?:Available Commands|Additional Commands|Server|Keys|Coordination|Cluster|Access control|Backup and recovery|Simulation and testing|Benchmarks):\n(?:  .*\n)+`)
 )
 
 // section is what stands below a heading of a help text.
@@ -66,6 +66,13 @@ func TestCommandsAndFlagsStay(t *testing.T) {
 		}
 	}
 	visit()
+	manual, err := os.ReadFile("../../../docs/reference/commands.md")
+	must(t, err)
+	for _, m := range regexp.MustCompile(`(?m)^#+ (holdfast .*)`).FindAllStringSubmatch(string(manual), -1) {
+		if !slices.Contains(offered, m[1]) {
+			t.Errorf("%q is in no known section of the help: add its heading to commandList", m[1])
+		}
+	}
 	compareWithRelease(t, "commands.txt", offered)
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// releasedPaths are the pages that releases 0.1 to 0.6 name in help texts, messages, generated files, scenarios and
+// releasedPaths are the pages that releases 0.1 to 0.7 name in help texts, messages, generated files, scenarios and
 // deployment files. Each has the heading of the subject that a reader expects there.
 var releasedPaths = map[string]string{
 	"docs/archive.md":           "# Continuous backup",
@@ -40,6 +40,11 @@ var releasedPaths = map[string]string{
 	"docs/reference/log-format.md":  "## Recovery",
 	"docs/reference/metrics.md":     "# Metrics",
 	"docs/reference/storage.md":     "# Storage costs",
+
+	// Release 0.7 adds these pages.
+	"docs/diagnosis.md": "# Find who and why",
+	"docs/tls.md":       "## Certificate rotation",
+	"docs/upgrade.md":   "## Rollback",
 }
 
 func TestReleasedPathsLeadToTheirSubject(t *testing.T) {
