@@ -33,7 +33,8 @@ func doClone(w *World, a *Action) bool {
 		return false
 	}
 	held := n.checker.shadow.clone()
-	held.inflight, held.promise = slices.Clone(n.checker.shadow.inflight), n.checker.shadow.promise
+	held.inflight = slices.Clone(n.checker.shadow.inflight)
+	held.promises = slices.Clone(n.checker.shadow.promises)
 	n.damage.oldCopy = &diskCopy{
 		fs: n.fs.Clone(), shadow: held, incarnation: n.incarnation, setAside: slices.Clone(n.checker.setAside), released: n.checker.disks.released, aloneAt: w.aloneAt,
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -98,4 +99,39 @@ expect count disks-healed-by-a-scrub >= 1 within 800ms
 expect count snapshots-found-rotten-by-their-sender >= 1 more
 expect caught-up 3
 `)
+}
+
+// On a full disk, member 3 is killed while one term is being written to its superblock and the next term is queued.
+// S1 must accept the first term, which is neither the durable term nor the newest.
+func TestEarlierOfTwoPromisesIsNoLoss(t *testing.T) {
+	for seed := 1; seed <= 3; seed++ {
+		wantScenarioPasses(t, fmt.Sprint("seed ", seed)+`
+nodes 5
+set Replica.SegmentBytes 65536
+expect leader
+transfer leader 1
+expect leader 1
+diskfull 3
+`+strings.Repeat("put b x repeat 30000\n", 12)+`
+wait 3s
+slowdisk 3 5s
+# Member 4 keeps the durable term, for the comparison below.
+isolate 4
+transfer 1 2
+expect leader 2
+expect term 3 = 2
+wait 50ms
+transfer 2 1
+expect leader 1
+expect term 3 = 1
+wait 50ms
+kill 3
+heal
+isolate 3
+isolate 4
+expect term 3 < 1
+expect term 3 > 4 within 1ms
+reconnect
+`)
+	}
 }

@@ -21,8 +21,8 @@ type shadow struct {
 	base     raft.EntryID
 	log      []entryDigest
 	inflight []*raft.Persist
-	// promise is the newest term and vote that the WAL was asked to save in its superblock (see expectPromises).
-	promise raft.HardState
+	// promises lists the terms and votes that the WAL was asked to save in its superblock (see expectPromises).
+	promises []raft.HardState
 }
 
 // entryDigest identifies an entry by its term and checksum.
@@ -88,7 +88,7 @@ func (s *shadow) write(p *raft.Persist) {
 func (s *shadow) clone() shadow {
 	c := *s
 	c.log = append([]entryDigest(nil), s.log...)
-	c.inflight, c.promise = nil, raft.HardState{}
+	c.inflight, c.promises = nil, nil
 	return c
 }
 
@@ -111,7 +111,7 @@ func (s *shadow) outcomes(perEntry bool) []shadow {
 		c.write(p)
 		list = append(list, c)
 	}
-	return s.withPromise(list)
+	return s.withPromises(list)
 }
 
 // before returns a copy of the shadow in which the in-flight writes that precede p are durable.
@@ -139,11 +139,11 @@ func (s *shadow) text() string {
 // term and vote can then be durable before the log writes that carry them, and an older log write must not revert
 // them.
 
-// expectPromises records the newest term and vote that a batch of events asks the WAL to save in its superblock.
+// expectPromises records each term and vote that a batch of events asks the WAL to save in its superblock.
 func (s *shadow) expectPromises(batch []replica.Event) {
 	for _, ev := range batch {
 		if h, ok := replica.PromiseOf(ev); ok {
-			s.promise = newer(s.promise, h)
+			s.promises = append(s.promises, h)
 		}
 	}
 }
@@ -151,16 +151,17 @@ func (s *shadow) expectPromises(batch []replica.Event) {
 // promised records that the term and vote of h are durable in the superblock.
 func (s *shadow) promised(h raft.HardState) { s.hard = newer(s.hard, h) }
 
-// withPromise extends the possible outcomes of a crash with those in which the pending superblock write completed.
-func (s *shadow) withPromise(list []shadow) []shadow {
-	if s.promise == (raft.HardState{}) {
-		return list
-	}
+// withPromises extends the possible outcomes of a crash with those in which a superblock write completed. That write
+// may hold any of the promises, because a later promise waits for the write in progress. A promise that is older than
+// the durable state adds no outcome.
+func (s *shadow) withPromises(list []shadow) []shadow {
 	for _, o := range list {
-		if h := newer(o.hard, s.promise); h != o.hard {
-			o = o.clone()
-			o.hard = h
-			list = append(list, o)
+		for _, promise := range s.promises {
+			if h := newer(o.hard, promise); h != o.hard {
+				c := o.clone()
+				c.hard = h
+				list = append(list, c)
+			}
 		}
 	}
 	return list

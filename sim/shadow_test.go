@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -71,5 +72,21 @@ func TestShadowFinish(t *testing.T) {
 	s.begin([]*raft.Persist{first, second})
 	if done := s.finish(7); len(done) != 1 || done[0] != first || s.last() != 1 || len(s.inflight) != 1 {
 		t.Errorf("finished %d, log to %d, %d unfinished", len(done), s.last(), len(s.inflight))
+	}
+}
+
+// A crash can leave any pending promise, but never less than a promise that was reported as durable.
+func TestShadowPromises(t *testing.T) {
+	states := []raft.HardState{{Term: 7, Vote: 1}, {Term: 8}, {Term: 8, Vote: 3}}
+	s := shadow{hard: states[0], promises: states[1:]}
+	for i, durable := range states {
+		s.promised(durable)
+		var got []raft.HardState
+		for _, o := range s.outcomes(false) {
+			got = append(got, o.hard)
+		}
+		if !slices.Equal(got, states[i:]) {
+			t.Errorf("outcomes after %v is durable: got %v, want %v", durable, got, states[i:])
+		}
 	}
 }
