@@ -49,7 +49,7 @@ func checkChange(c auth.Change) error {
 }
 
 // login applies a LoginRequest: it builds the user's token, passes the token to Options.TokenAssigned, and returns
-// its text. Tokens are not part of the replicated state or its snapshots, so a restart discards them, as in etcd.
+// its text. Tokens are not part of the replicated state or its snapshots, so a restart finds only the logins in the log.
 func (s *State) login(q *LoginRequest) (string, error) {
 	u := s.auth.User(q.User)
 	switch {

@@ -5,15 +5,23 @@
 // # Simple tokens
 //
 // A simple token is a random string that is replicated through the Raft log. The member that
-// verified the password generates the random part, 23 letters (131 bits), and proposes a
+// verified the password generates the random part, 23 letters (131 bits), adds the date, and proposes a
 // state.LoginRequest. The request's log index completes the token, and each member that applies the
 // request keeps the token in memory. A token expires a fixed time after its last use. As in etcd,
 // each member tracks that time separately, so a client that moves to another member may have to
-// authenticate again. A restarted member has no tokens. A member keeps at most SimpleMax tokens,
-// and evicts the least recently used.
+// authenticate again. A member keeps at most SimpleMax tokens, and evicts the least recently used.
 //
 // A member that doesn't know a token may just be lagging, so server/api performs a linearizable
 // read and checks the token again.
+//
+// # Restarts
+//
+// A member that restarts or joins applies old logins from the log. Live tokens must survive that
+// replay, because jetcd's keep-alives never log in again, but expired tokens must not return. A
+// member therefore stores a [Record] of its live tokens. A login that the record doesn't cover is
+// judged by the date in its token. Only the replay uses the system clock, so clocks that disagree
+// never affect a running member. Snapshots have no tokens, so a login that a snapshot covers is not
+// replayed.
 //
 // # JWT
 //

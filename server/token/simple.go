@@ -18,17 +18,21 @@ const SimpleMax = 100_000
 //
 // Invariant: byText holds the elements of byUse, whose values are *storedToken;
 // byUse is in order of last use, so the next token to expire is at its front.
+// During a replay, byUse is in log order instead.
 type Simple struct {
 	ttl time.Duration
 	now func() time.Time
 
-	mu     sync.Mutex
-	byText map[string]*list.Element
-	byUse  *list.List
+	mu      sync.Mutex
+	byText  map[string]*list.Element
+	byUse   *list.List
+	changed bool    // see Changed
+	replay  *replay // set between BeginReplay and EndReplay
 }
 
 type storedToken struct {
 	state.Token
+	hash int64
 	used time.Time
 }
 
@@ -48,7 +52,7 @@ const prefixLen = 23
 func (*Simple) Sign(string, uint64) (string, error) { return "", nil }
 
 // Prefix implements Keeper.
-func (*Simple) Prefix() string {
+func (s *Simple) Prefix() string {
 	out := make([]byte, 0, prefixLen)
 	var random [2 * prefixLen]byte
 	for len(out) < prefixLen {
@@ -60,7 +64,7 @@ func (*Simple) Prefix() string {
 			}
 		}
 	}
-	return string(out)
+	return string(out) + formatDate(s.now())
 }
 
 // Assigned implements Keeper. The apply actor calls it.
@@ -73,10 +77,19 @@ func (s *Simple) Assigned(t state.Token) {
 		s.drop(old)
 		return
 	}
+	k := &storedToken{Token: t, hash: hash(t.Text), used: now}
+	if s.replay != nil {
+		used, ok := s.replay.lastUse(k, now, s.ttl)
+		if !ok || now.Sub(used) > s.ttl {
+			return
+		}
+		k.used = now.Add(-max(now.Sub(used), 0)) // from here on, the monotonic clock counts
+	}
 	if s.byUse.Len() >= SimpleMax {
 		s.drop(s.byUse.Front())
 	}
-	s.byText[t.Text] = s.byUse.PushBack(&storedToken{t, now})
+	s.byText[t.Text] = s.byUse.PushBack(k)
+	s.changed = true
 }
 
 // Who implements Keeper. It counts as a use of the token.
@@ -86,7 +99,7 @@ func (s *Simple) Who(text string, v *auth.View) (auth.Caller, error) {
 	now := s.now()
 	s.expire(now)
 	at := s.byText[text]
-	if at == nil {
+	if at == nil || now.Sub(at.Value.(*storedToken).used) > s.ttl { // expire can miss a token during a replay
 		return auth.Caller{}, auth.ErrInvalidToken
 	}
 	k := at.Value.(*storedToken)
@@ -98,6 +111,7 @@ func (s *Simple) Who(text string, v *auth.View) (auth.Caller, error) {
 		return auth.Caller{}, auth.ErrInvalidToken
 	}
 	k.used = now
+	s.changed = true
 	s.byUse.MoveToBack(at)
 	return auth.Caller{Name: k.User, Revision: v.Revision()}, nil
 }
@@ -118,4 +132,5 @@ func (s *Simple) expire(now time.Time) {
 func (s *Simple) drop(at *list.Element) {
 	delete(s.byText, at.Value.(*storedToken).Text)
 	s.byUse.Remove(at)
+	s.changed = true
 }

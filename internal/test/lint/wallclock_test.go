@@ -20,6 +20,7 @@ var wallClocks = map[string]string{
 	"server/internal/datadir/etcd.go":          "the modification time of a file, compared only for equality with that of the same file",
 	"server/internal/metrics/report.go":        "a gauge of a certificate's expiry, which X.509 states in wall time",
 	"server/revision.go":                       "the first revision after a restore; a clock that is behind the backup gives a fixed raise instead",
+	"server/token/date.go":                     "dates a login for a later start: a step makes clients log in again, or gives a token one more TTL",
 	"server/token/jwt.go":                      "a JWT says in wall time when it ends (RFC 7519): a step makes clients log in again, or lets a token live on",
 	"internal/base/pki/authority.go":           "`holdfast cert` dates what it signs, as X.509 asks",
 	"server/internal/machine/machine_linux.go": "compares two file times, which have no monotonic reading",

@@ -16,6 +16,9 @@ import (
 type authState struct {
 	view   atomic.Pointer[auth.View]
 	tokens token.Keeper
+	ttl    time.Duration // of simple tokens
+	file   *tokenFile    // set by Open; nil unless the tokens are simple
+	wake   chan struct{} // see wakeTokenFile
 
 	openPeerURLs []string      // see reason.OpenPeerURLs
 	warnedOf     atomic.Uint64 // the view's EnabledAt at the last warning of openPeerURLs
@@ -39,12 +42,16 @@ func openAuth(set *settings.Settings, log *slog.Logger) (*authState, error) {
 		log.Warn(w)
 	}
 	verifies := set.PeerTLS.TrustedCAFile != "" || set.PeerTLS.ClientCertAuth
-	return &authState{tokens: keeper, openPeerURLs: reason.OpenPeerURLs(settings.URLStrings(set.ListenPeer), verifies)}, nil
+	return &authState{
+		tokens: keeper, ttl: ttl, wake: make(chan struct{}, 1),
+		openPeerURLs: reason.OpenPeerURLs(settings.URLStrings(set.ListenPeer), verifies),
+	}, nil
 }
 
 // authChanged implements replica.Config.AuthChanged.
 func (m *Member) authChanged(view *auth.View) {
 	m.auth.view.Store(view)
+	m.auth.wakeTokenFile()
 	m.warnOpenPeerPort()
 }
 

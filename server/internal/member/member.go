@@ -81,6 +81,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.replica.Recovered().Tail = nil
 	m.monitor.rules, m.monitor.began, m.monitor.ask = started.Monitor, time.Now(), make(chan string, asksMax)
 	m.home.file, m.home.atStart = started.OpenHome()
+	m.openTokenFile(fs, started.HadData)
 	m.publishMarks()
 	m.reportRecovery()
 	m.driver = newDriver(m.replica, m.log, m.metrics)
@@ -111,6 +112,7 @@ func (m *Member) Start() {
 	m.driver.actors.Go(m.watchDiskSpace)
 	m.driver.actors.Go(m.watchDataDir)
 	m.driver.actors.Go(m.keepHome)
+	m.driver.actors.Go(m.keepTokenFile)
 }
 
 // Failed returns a channel that is closed after a fatal error. Err returns that error.

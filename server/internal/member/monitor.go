@@ -148,7 +148,11 @@ func (m *Member) responded(url string, roster recovery.Roster, failure error) {
 // MarkServing tells the recovery monitor that this member is serving clients. It must be called before the first
 // client is accepted.
 func (m *Member) MarkServing() {
+	if f := m.auth.file; f != nil {
+		f.tokens.EndReplay()
+	}
 	m.monitor.serving.Store(true)
+	m.auth.wakeTokenFile()
 	m.warnOpenPeerPort()
 }
 
