@@ -222,6 +222,7 @@ func (s *Server) becomeReady() {
 	if s.started.HadData {
 		identity.Finder{Settings: s.settings, Log: s.log}.CheckListed(s.member.Members())
 	}
+	s.warnOverdueCompaction()
 }
 
 // MemberID returns this member's id.

@@ -3,7 +3,6 @@ package upkeep
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/holdfast-db/holdfast/mvcc"
@@ -18,7 +17,7 @@ const (
 	// periodicPauseMax bounds the time between compactions by age.
 	periodicPauseMax = time.Hour
 	// samplesPerPause is how often the revision is sampled between two compactions
-	// by age. A compaction is thus late by a tenth of the pause at most, and a
+	// by age. A compaction is thus late by two tenths of the pause at most, and a
 	// failed one is repeated after a tenth.
 	samplesPerPause = 10
 )
@@ -27,13 +26,19 @@ const (
 // has no clock. Every member samples its revision, so that a new leader can go
 // on at once; only the leader compacts.
 type compactor struct {
-	keep         int64         // revisions to keep; 0: those of the last samplesMin samples
-	samplesMin   int64         // how many samples make up the period to keep
+	keep         int64         // revisions to keep; 0: those of the last period
+	period       time.Duration // of history to keep
 	interval     time.Duration // between two samples
 	pause        time.Duration // between two compactions
-	samples      []int64       // sampled revisions, oldest first
+	samples      []sample      // oldest first
 	lastTime     time.Time     // of the last compaction, or the start
 	lastRevision int64         // of the last compaction
+}
+
+// sample is a revision that the store had reached by a given time.
+type sample struct {
+	revision int64
+	time     time.Time
 }
 
 // newCompactor returns nil if only clients compact.
@@ -44,7 +49,7 @@ func newCompactor(keep settings.Compaction, now time.Time) *compactor {
 	case keep.Period > 0:
 		pause := min(keep.Period, periodicPauseMax)
 		interval := max(pause/samplesPerPause, time.Millisecond)
-		return &compactor{samplesMin: max(int64(keep.Period/interval), 1), interval: interval, pause: pause, lastTime: now}
+		return &compactor{period: keep.Period, interval: interval, pause: pause, lastTime: now}
 	}
 	return nil
 }
@@ -56,12 +61,12 @@ func (c *compactor) due(now time.Time, revision int64) (at int64, ok bool) {
 		at = revision - c.keep
 		return at, at > 0 && at != c.lastRevision
 	}
-	c.samples = append(c.samples, revision)
-	if over := int64(len(c.samples)) - c.samplesMin - 1; over > 0 {
-		c.samples = slices.Delete(c.samples, 0, int(over))
+	c.samples = append(c.samples, sample{revision, now})
+	for len(c.samples) > 1 && now.Sub(c.samples[1].time) >= c.period {
+		c.samples = c.samples[1:]
 	}
-	at = c.samples[0]
-	return at, int64(len(c.samples)) > c.samplesMin && now.Sub(c.lastTime) >= c.pause && at != c.lastRevision
+	at = c.samples[0].revision
+	return at, now.Sub(c.samples[0].time) >= c.period && now.Sub(c.lastTime) >= c.pause && at != c.lastRevision
 }
 
 func (c *compactor) done(now time.Time, at int64) { c.lastTime, c.lastRevision = now, at }
@@ -74,8 +79,10 @@ func (u *Upkeep) autoCompact(c *compactor) {
 		select {
 		case <-u.stopping:
 			return
-		case now := <-ticker.C:
-			at, due := c.due(now, u.member.Status().Revision)
+		case <-ticker.C:
+			revision := u.member.Status().Revision
+			now := time.Now() // a tick's own time can be long before the reading of the revision
+			at, due := c.due(now, revision)
 			if due && u.member.Status().Raft.Role == raft.Leader && u.compactAt(at) {
 				c.done(now, at)
 			}

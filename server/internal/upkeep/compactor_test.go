@@ -70,3 +70,49 @@ func TestCompactByAge(t *testing.T) {
 		t.Errorf("compacted at %v", compacted)
 	}
 }
+
+// A compactor never removes history younger than its period, whatever history it finds at its start, and even if the
+// period is no multiple of the interval or the first sample is late.
+func TestCompactionIsNeverEarly(t *testing.T) {
+	const found = 1000 // the revision at the start; one more follows each minute
+	start := time.Now()
+	for _, tt := range []struct{ period, firstSample int64 }{{60, 6}, {65, 6}, {120, 11}} {
+		c := newCompactor(settings.Compaction{Period: time.Duration(tt.period) * time.Minute}, start)
+		for tick := int64(6); tick <= 300; tick += 6 {
+			minute := max(tick, tt.firstSample)
+			at, due := c.due(start.Add(time.Duration(minute)*time.Minute), found+minute)
+			if age := found + minute - at; due && age < tt.period || !due && minute >= tt.period+12 {
+				t.Fatalf("%+v, minute %d: due is %t for a revision of %d minutes ago", tt, minute, due, age)
+			}
+		}
+	}
+}
+
+func TestOverdueCompaction(t *testing.T) {
+	const day = 24 * time.Hour
+	byAge := settings.Compaction{Period: 3 * day}
+	byCount := settings.Compaction{Revisions: 30}
+	mark := CompactionMark{Revision: 100, Time: time.Now()}
+	for name, tt := range map[string]struct {
+		keep                settings.Compaction
+		after               time.Duration
+		revision, compacted int64
+		pending, overdue    bool
+	}{
+		"within the pause":    {byAge, 3*day + time.Hour, 200, 0, true, false},
+		"nightly restarts":    {byAge, 4 * day, 200, 99, true, true},
+		"compacted":           {byAge, 4 * day, 200, 100, false, false},
+		"older data":          {byAge, 4 * day, 99, 0, false, false},
+		"clock set back":      {byAge, -day, 200, 0, false, false},
+		"by count, early":     {byCount, 5 * time.Minute, 200, 0, true, false},
+		"by count, late":      {byCount, time.Hour, 200, 69, true, true},
+		"by count, compacted": {byCount, time.Hour, 200, 70, false, false},
+		"too few revisions":   {settings.Compaction{Revisions: 500}, day, 200, 0, false, false},
+	} {
+		now := mark.Time.Add(tt.after)
+		pending := mark.Pending(tt.keep, now, tt.revision, tt.compacted)
+		if overdue := pending && mark.Overdue(tt.keep, now); pending != tt.pending || overdue != tt.overdue {
+			t.Errorf("%s: pending %t, overdue %t; want %t, %t", name, pending, overdue, tt.pending, tt.overdue)
+		}
+	}
+}
