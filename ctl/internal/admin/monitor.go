@@ -64,6 +64,7 @@ func (m *Monitor) Survey(ctx context.Context) Overview {
 	for i := range o.Members {
 		r := &o.Members[i]
 		r.Name, r.Endpoint = cli.Visible(r.Name), cli.Visible(r.Endpoint)
+		r.Release = cli.Visible(r.Release)
 	}
 	return o
 }

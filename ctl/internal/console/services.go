@@ -32,7 +32,8 @@ const (
 // leasedKey is a key with a lease.
 type leasedKey struct {
 	Key     key       `json:"key"`
-	Value   string    `json:"value"` // an excerpt
+	Value   string    `json:"value"`             // an excerpt
+	Address string    `json:"address,omitempty"` // in a JSON value
 	Created int64     `json:"created"`
 	Lease   string    `json:"lease"`
 	Owner   string    `json:"owner"`            // the process, if "holdfast lock" created the key
@@ -43,6 +44,7 @@ type leasedKey struct {
 
 func leasedKeyOf(kv *mvccpb.KeyValue) leasedKey {
 	k := leasedKey{Key: key(kv.Key), Value: excerpt(kv.Value), Created: kv.CreateRevision, Lease: leaseText(kv.Lease), lease: kv.Lease}
+	k.Address = addressOf(kv.Value)
 	if owner := keyspace.LockOwnerOf(kv.Value); owner != nil {
 		k.Owner, k.Host, k.Started = owner.String(), key(owner.Host).String(), owner.Started
 	}

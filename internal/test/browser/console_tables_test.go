@@ -84,13 +84,19 @@ func (c *consoleTest) manyLocks() {
 		c.cluster.contend(fmt.Sprint("locks/job-", i), "")
 	}
 	for i := range 200 {
-		c.cluster.put(fmt.Sprintf("services/api-%d/%d", i/10, i), fmt.Sprintf("10.0.0.%d:80", i), clientv3.WithLease(c.cluster.grant()))
+		value := fmt.Sprintf(`{"Op":0,"Addr":"10.0.0.%d:80","Metadata":{"zone":"a"}}`, i)
+		c.cluster.put(fmt.Sprintf("services/api-%d/%d", i/10, i), value, clientv3.WithLease(c.cluster.grant()))
 	}
 	c.click("#to-services")
 	c.holds("#locks tbody", "e?.rows.length === 50 && e.rows[12].getBoundingClientRect().bottom < innerHeight")
-	c.click("#registrations .more")
-	c.holds("#registrations tbody", "e?.rows.length === 200")
-	c.click("#registrations .more")
+	c.holds("#registrations tbody", `e?.rows.length === 20 && [...e.rows].every(row => row.cells[1].textContent === "10")`)
+	c.holds("#registrations", `!e.innerText.includes("10.0.0.")`)
+	c.click(`#registrations [data-id="row services/api-1/"] button`)
+	c.shows("#registrations .details", "10.0.0.10:80", "services/api-1/10", "10.0.0.19:80")
+	c.holds("#registrations", `!e.innerText.includes("Metadata")`)
+	c.click("#leases .more")
+	c.holds("#leases tbody", "e?.rows.length === 254")
+	c.click("#leases .more")
 	c.sortBy("#locks", "Age")
 	c.shows("#locks tbody tr", "locks/job-49 worker-49 5 h")
 	c.press(kb.Enter) // the heading keeps the focus
@@ -130,8 +136,13 @@ func (c *consoleTest) clients() {
 	c.click("#client-table [aria-expanded]")
 	c.shows("#client-table .details", "Latest watch: "+consoleFolderShown+"watched")
 	c.shows("#busy-keys", "estimated", "~Requests/s", consoleFolderShown+"hot", "Put", "alice@")
-	c.shows("#failed-requests", "alice@", "Range", "secret/"+consoleFolderShown, "permission denied")
+	c.shows("#failed-requests", "alice@", "permission denied", "Range", "secret/"+consoleFolderShown)
 	c.holds("#clients", `e.querySelector(".gauge") && !e.innerText.includes("private")`)
+	c.holds("#client-table td.bad", `e && getComputedStyle(e).color !== getComputedStyle(e.previousSibling).color`)
+	c.resize(420, 1000, "light")
+	c.holds("#clients", `[...e.querySelectorAll("th")].filter(th => /Work|Error/.test(th.innerText) &&
+		th.getBoundingClientRect().right <= th.closest(".card").getBoundingClientRect().right).length === 4`)
+	c.screenshot("clients-420")
 	c.bothWidths("clients")
 	for by, name := range map[string]string{"connection": `/^alice@[\d.]+:\d+/`, "user": `/^alice$/`, "host": `/^[\d.]+$/`} {
 		c.eval("#grouping", fmt.Sprintf(`(e.value = %q, e.dispatchEvent(new Event("change")))`, by))

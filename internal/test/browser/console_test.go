@@ -183,6 +183,7 @@ func (c *consoleTest) clusterView() {
 	})
 	if *consoleServer == "" { // etcd reports neither links nor events
 		c.holds("#links", `e.querySelectorAll(".good").length === 1 && e.querySelectorAll(".bad").length === 2`)
+		c.holds("#members", `[...e.querySelectorAll("[data-label=Release]")].filter(c => /^\d+\.\d+/.test(c.innerText)).length === 2`)
 		c.shows("#events", "last change of leader", "reason:")
 	}
 	c.screenshot("cluster")
@@ -269,7 +270,8 @@ func (c *consoleTest) servicesAndLocks() {
 	c.shows("#locks", fmt.Sprintf("holder app/migration/%x", holder), fmt.Sprintf("waiter 1 app/migration/%x", waiter), "oldest node-a", "node-b")
 	c.shows("#locks", "holder process 812 on <b>web-1, started 2026-01-02T03:04:05Z", "app/report/1f")
 	c.holds("#registrations", `!e.innerText.includes("app/report")`)
-	c.shows("#registrations", "services/door-lock/", "services/web/", "10.0.0.1:80", "zone a", "min of 60 min")
+	c.click(`#registrations [data-id="row services/web/"] button`)
+	c.shows("#registrations", "services/door-lock/ 1", "services/web/ 1", "zone a", "10.0.0.1:80", "min of 60 min")
 	c.shows("#leases", fmt.Sprintf("app/migration/%x", holder), fmt.Sprintf("of 60 min %x", holder))
 	c.holds("#services", `!e.innerText.includes("secret")`)
 	c.screenshot("services")
@@ -340,7 +342,11 @@ func (c *consoleTest) markupStaysText() {
 	c.cluster.put("app/"+markup+"\x1b\u202e", markup, clientv3.WithLease(c.cluster.grant()))
 	shown := markup + `\x1b\xe2\x80\xae`
 	c.open("key", "app/"+shown)
-	for _, step := range [][3]string{{"#to-value", "#tree", shown}, {"#to-value", "#value", markup}, {"#to-history", "#history", markup}, {"#to-services", "#registrations", shown + " " + markup}} {
+	for _, step := range [][3]string{
+		{"#to-value", "#tree", shown}, {"#to-value", "#value", markup}, {"#to-history", "#history", markup},
+		{"#to-services", "#registrations", "app/ 1"},
+		{`#registrations [data-id="row app/"] button`, "#registrations", markup + " app/" + shown},
+	} {
 		c.click(step[0])
 		c.shows(step[1], step[2])
 		c.holds("body", `!e.querySelector(".injected")`)

@@ -14,11 +14,12 @@
  * @typedef {{groups: Group[], count: number, revision: number}} Comparison
  * @typedef {{conflict: boolean, current: KeyRecord, lines?: Line[]}} Saved
  * @typedef {{count: number, revision: number, sample?: string[]}} Outcome
- * @typedef {{key: string, value: string, created: number, lease: string, owner: string, host: string, started?: string}} LeasedKey
+ * @typedef {{key: string, value: string, created: number, lease: string, owner: string, host: string, started?: string,
+ *   address?: string}} LeasedKey
  * @typedef {{id: string, remaining: number, granted: number, keys: LeasedKey[], more: boolean}} Lease
  * @typedef {{name: string, kind: string, queue: LeasedKey[], count: number, note: string}} Lock
  * @typedef {{endpoint: string, name?: string, id?: string, role: string, state: string, term?: number, revision?: number,
- *   db_bytes?: number, quota?: number, lag?: number, responds: boolean}} Member
+ *   db_bytes?: number, quota?: number, lag?: number, release?: string, responds: boolean}} Member
  * @typedef {{problem: boolean, headline: string, cause: string, next: string}} Finding
  * @typedef {{name: string, state: string}} Link
  * @typedef {{members: Member[] | null, links: Link[] | null, findings: Finding[] | null, alarms: string[] | null,

@@ -15,11 +15,11 @@ const clients = new Table({
   id: "client-table", title: "Clients", empty: "No client has sent a request.", first: 10, rowId: idOf, details: clientDetails,
   columns: [
     {head: "Client", value: nameOf, cell: c => [nameOf(c), h("span", {class: "hint"}, c.library)]},
+    {head: "~Work/s", value: c => c.per_second.estimated_work_seconds, bar: time},
+    {head: "Errors/s", value: c => c.per_second.errors, bar: count, bad: true},
     {head: "Requests/s", value: c => c.per_second.requests, bar: count},
-    {head: "Errors/s", value: c => c.per_second.errors, bar: count},
     {head: "In/s", value: c => c.per_second.bytes_in, bar: bytes},
     {head: "Out/s", value: c => c.per_second.bytes_out, bar: bytes},
-    {head: "~Work/s", value: c => c.per_second.estimated_work_seconds, bar: time},
     {head: "Wait/s", value: c => c.per_second.wait_seconds, bar: time},
     {head: "Connections", value: c => c.connections, bar: count},
     {head: "Watchers", value: c => c.watchers, bar: count},
@@ -34,9 +34,9 @@ const keys = new Table({
   columns: [
     {head: "Key or prefix*", value: k => k.key, cell: k => [keyView(k), k.is_prefix && "*"]},
     {head: "Method", value: k => k.method},
+    {head: "~Work/s", value: k => k.work_seconds_per_second, bar: time},
     {head: "~Requests/s", value: k => k.requests_per_second, bar: count},
     {head: "~Bytes/s", value: k => k.bytes_per_second, bar: bytes},
-    {head: "~Work/s", value: k => k.work_seconds_per_second, bar: time},
     {head: "Recent client", value: k => nameOf(k.recent_client)},
   ],
 });
@@ -45,7 +45,7 @@ const slow = requestTable("slow", [
   {head: "Time", value: r => phases.reduce((sum, phase) => sum + r[`${phase}_ns`] / 1e9, 0), bar: time},
   {head: "Mostly", value: r => phases.reduce((a, b) => r[`${b}_ns`] > r[`${a}_ns`] ? b : a)},
 ]);
-const failed = requestTable("failed", [{head: "Error", value: r => r.error ?? ""}]);
+const failed = requestTable("failed", [{head: "Error", value: r => r.error ?? "", cell: r => [h("span", {class: "bad"}, r.error)]}]);
 
 const task = new Task(async signal => {
   const top = await call("top", {by: grouping.value}, signal);
@@ -61,7 +61,7 @@ const task = new Task(async signal => {
 
 /**
  * @param {string} kind
- * @param {import("./table.js").Column<LoggedRequest>[]} columns after the common columns
+ * @param {import("./table.js").Column<LoggedRequest>[]} columns after the client, where a narrow screen shows them
  * @returns {Table<LoggedRequest>}
  */
 function requestTable(kind, columns) {
@@ -71,12 +71,12 @@ function requestTable(kind, columns) {
     details: r => [r.client.library, phases.map(phase => `${phase} ${time(r[`${phase}_ns`] / 1e9)}`).join(", "), r.error].map(text => text && h("p", {}, text)),
     columns: [
       {head: "Client", value: r => nameOf(r.client)},
+      ...columns,
       {head: "Age", value: r => r.age_ns, cell: r => [duration(r.age_ns / 1e9)]},
       {head: "Member", value: r => r.member},
       {head: "Method", value: r => r.method},
       {head: "Key", value: r => r.key, cell: r => [keyView(r)]},
       {head: "Count", value: r => r.count, bar: count},
-      ...columns,
     ],
   });
 }

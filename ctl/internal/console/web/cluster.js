@@ -26,7 +26,7 @@ const task = new Task(async signal => {
         fullest?.quota ? `${(100 * usage(fullest)).toFixed(1)}% of the ${bytes(fullest.quota)} quota` : undefined),
       figure("alarms", "Alarms", alarms.join(", ") || (responding ? "none" : "unknown"), alarms.length > 0)),
     findings.length > 0 && h("div", {id: "findings", class: "stack"}, ...findings.map(findingView)),
-    h("div", {id: "members"}, table(["Member", "Role", "State", "Term", "Revision", "Lag", "Size"], members.map(memberRow))),
+    h("div", {id: "members"}, table(["Member", "Role", "State", "Term", "Revision", "Lag", "Size", "Release"], members.map(memberRow))),
     links.length > 0 && h("div", {id: "links", class: "card"}, h("span", {class: "hint"}, "Links"), ...links.map(linkView)),
     overview.events && h("div", {id: "events", class: "card"}, h("p", {class: "hint"}, "Events"), ...overview.events.map(line => h("p", {}, line))),
     h("p", {id: "surveyed", class: "hint"}, `Surveyed at ${new Date().toLocaleTimeString()}. Lag is the number of log entries that a member has yet to apply, compared with the most advanced member.`));
@@ -64,6 +64,7 @@ function memberRow(m) {
     [String(m.revision ?? "–")],
     [m.lag === undefined ? "–" : m.lag.toLocaleString("en")],
     m.term ? [bytes(m.db_bytes ?? 0), ...m.quota ? [` of ${bytes(m.quota)}`, gauge(usage(m), usage(m) > 0.9)] : []] : ["–"],
+    [m.release || h("span", {title: "Unknown: the member is down, or runs etcd or Holdfast 0.6 or older"}, "–")],
   ]};
 }
 

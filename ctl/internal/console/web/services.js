@@ -10,6 +10,7 @@ import {Table} from "./table.js";
  * @typedef {import("./api.js").Lease} Lease
  * @typedef {import("./api.js").LeasedKey} LeasedKey
  * @typedef {import("./api.js").Lock} Lock
+ * @typedef {{name: string, instances: LeasedKey[]}} Service
  */
 
 const list = byId("service-list"), prefix = inputById("service-prefix");
@@ -34,14 +35,14 @@ const lockTable = new Table({
   ],
 });
 
-/** @type {Table<LeasedKey>} */
+/** @type {Table<Service>} */
 const serviceTable = new Table({
-  id: "registrations", title: "Services and other keys with leases", empty: "No other key with a lease was found.", first: 50, rowId: k => k.key,
-  details: k => [keyDetails(k)],
+  id: "registrations", title: "Services and other keys with leases", empty: "No other key with a lease was found.", first: 50,
+  rowId: service => service.name, details: service => service.instances.map(instanceView),
   columns: [
-    {head: "Name", value: k => k.key, cell: k => [h("code", {}, k.key)]},
-    {head: "Value", value: k => k.value},
-    {head: "Remaining", value: k => leaseById.get(k.lease)?.remaining ?? 0, cell: k => [timeLeft(leaseById.get(k.lease))]},
+    {head: "Name", value: service => service.name, cell: service => [h("code", {}, service.name)]},
+    {head: "Instances", value: service => service.instances.length, bar: count},
+    {head: "Next expiry", value: service => nextToExpire(service)?.remaining ?? 0, cell: service => [timeLeft(nextToExpire(service))]},
   ],
 });
 
@@ -71,10 +72,38 @@ const task = new Task(async signal => {
   loaded = true;
   update(list,
     notes.length > 0 && h("div", {id: "service-notes", class: "stack"}, ...notes.map(note => banner(note.startsWith("Partial") ? "warn" : "note", note))),
-    lockTable.view(locks), serviceTable.view(registered), leaseTable.view(leases));
+    lockTable.view(locks), serviceTable.view(servicesOf(registered)), leaseTable.view(leases));
 }, failure => {
   if (!loaded || failure.kind !== "unavailable") update(list, banner("bad", failure.message));
 }, every(1000));
+
+/**
+ * Groups keys by their folder. An instance may be named by a URL, and a key outside any folder is its own group.
+ * @param {LeasedKey[]} keys
+ * @returns {Service[]}
+ */
+function servicesOf(keys) {
+  /** @type {Map<string, Service>} */
+  const services = new Map();
+  for (const k of keys) {
+    const name = /^(.+?\/)(\w+:\/\/.*|[^/]*)$/.exec(k.key)?.[1] ?? k.key;
+    const service = services.get(name) ?? {name, instances: []};
+    service.instances.push(k);
+    services.set(name, service);
+  }
+  return [...services.values()];
+}
+
+/** @param {Service} service */
+function nextToExpire(service) {
+  return service.instances.flatMap(k => leaseById.get(k.lease) ?? []).sort((a, b) => a.remaining - b.remaining).at(0);
+}
+
+/** @param {LeasedKey} k */
+function instanceView(k) {
+  return h("div", {class: "instance", "data-id": k.key, title: `${k.value}\nsince revision ${k.created}, lease ${k.lease}`},
+    h("span", {class: "excerpt"}, k.address || k.value), keyLink(k.key), timeLeft(leaseById.get(k.lease)));
+}
 
 /** @param {string} key */
 function keyLink(key) {

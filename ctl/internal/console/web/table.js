@@ -11,6 +11,7 @@ import {byId, gauge, h, update} from "./dom.js";
  * @property {(row: Row) => string | number} value by which text sorts upwards at first, and numbers downwards
  * @property {(row: Row) => Child[]} [cell] shown instead of the value
  * @property {(n: number) => string} [bar] formats a number, which gets a bar relative to the column's maximum
+ * @property {boolean} [bad] a number above zero is a fault, and stands out
  */
 
 /**
@@ -94,9 +95,9 @@ export class Table {
    */
   #row(row, maxima) {
     const {columns, rowId, details} = this.layout, id = rowId(row), open = this.#open.has(id);
-    const cells = columns.map(({value, cell, bar}, i) => {
+    const cells = columns.map(({value, cell, bar, bad = false}, i) => {
       const n = Number(value(row));
-      return bar ? h("td", {class: "number"}, n > 0 ? bar(n) : "–", n > 0 && gauge(n / maxima[i], false))
+      return bar ? h("td", {class: bad && n > 0 ? "number bad" : "number"}, n > 0 ? bar(n) : "–", n > 0 && gauge(n / maxima[i], bad))
         : h("td", {}, ...cell?.(row) ?? [String(value(row))]);
     });
     const onclick = this.#action(() => this.#open.delete(id) || this.#open.add(id));
