@@ -1,11 +1,16 @@
 package conn
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 func TestEarlierEndpointsThatCount(t *testing.T) {
@@ -37,5 +42,16 @@ func TestEarlierEndpointsThatCount(t *testing.T) {
 		if got := strings.Join(kept, " "); got != want {
 			t.Errorf("%s: kept %q, want %q", flags, got, want)
 		}
+	}
+}
+
+func TestStartingMemberIsNotAnotherCluster(t *testing.T) {
+	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"name": "n1", "cluster_id": "1", "serving": false}`)
+	}))
+	defer member.Close()
+	f := Flags{Timeout: time.Minute}
+	if got := f.historyAt(t.Context(), clientv3.Config{Endpoints: []string{member.URL}}); got != (History{}) {
+		t.Errorf("got %+v, want no identity, so that the list of members decides", got)
 	}
 }
