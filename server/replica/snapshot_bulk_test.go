@@ -151,16 +151,37 @@ func TestHungTransferStaysWithinBudgetForBulkValues(t *testing.T) {
 	}
 }
 
-// Each batch's padding counts among the other writes, so these values almost fill their last WAL block.
-func TestIdleMemberDoesNotCopyBulkValues(t *testing.T) {
+// fullBlocks is the size of a bulk value that almost fills its last WAL block. Padding would count among the other writes.
+const fullBlocks = 2*bulkPut - 512
+
+func TestIdleMemberCopiesBulkValues(t *testing.T) {
+	// The last load is too short for a second early snapshot.
+	for name, loads := range map[string][]int{"early snapshot": {2}, "deferred snapshot": {12}, "second load": {6, 9}} {
+		t.Run(name, func(t *testing.T) {
+			m := newMetered(t, 2, largeDisk, nil)
+			for _, puts := range loads {
+				for range puts {
+					m.putValue("bulk", m.random(fullBlocks))
+				}
+				m.c.tick(250)
+			}
+			if covered, applied := m.r.Core.snaps.newest.Last.Index, m.r.Core.applied; covered != applied {
+				t.Errorf("after 25 idle seconds, a snapshot covers %d of %d entries", covered, applied)
+			}
+		})
+	}
+}
+
+// A value every five seconds is neither a light load nor a bulk load.
+func TestBulkDeferralLastsOneMinute(t *testing.T) {
 	m := newMetered(t, 2, largeDisk, nil)
-	for range 4 {
-		m.putValue("bulk", m.random(8*bulkPut-512))
+	m.putBulk(scaledLogMin)
+	seconds := 0
+	for ; m.snapshotsBegun == 0 && seconds < 120; seconds += 5 {
+		m.putValue("bulk", m.random(fullBlocks))
+		m.c.tick(50)
 	}
-	if m.c.tick(250); m.written[".tmp"] > 0 {
-		t.Fatalf("a snapshot copied the WAL: %v", m.written)
-	}
-	if m.trickle(scaledLogMin / 8 / scaledPut); m.written[".tmp"] == 0 {
-		t.Error("no snapshot after small puts")
+	if seconds != 60 {
+		t.Errorf("%d snapshots after %d s, want the first after 60 s", m.snapshotsBegun, seconds)
 	}
 }

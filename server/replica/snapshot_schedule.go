@@ -16,8 +16,8 @@ import (
 //	      ├──────── T ────────────┼────────── T ────────────┼──── up to half the quota ────┤
 //
 // The interval is at least intervalMin, on any disk. A snapshot is deferred until T = S only while the disk budget
-// and the disk itself have room for that much WAL (see walRoom). While the store grows by bulk values, S grows with
-// the WAL, and so does the interval (see onlyCopiesWAL).
+// and the disk itself have room for that much WAL (see walRoom). A load of bulk values can defer a snapshot
+// for another minute (see awaitsBulkLoad).
 
 // schedule is the core's state for deciding when a snapshot is due and how many spare segments the WAL keeps.
 type schedule struct {
@@ -33,8 +33,8 @@ type schedule struct {
 	manyChanges                     bool
 	// replicated is true if another member is a voter.
 	replicated bool
-	// bulkDeferred is true if onlyCopiesWAL has lengthened the interval since the newest snapshot.
-	bulkDeferred bool
+	// bulkDeadline is the tick at which awaitsBulkLoad stops deferring the next snapshot, or 0 if there was no deferral.
+	bulkDeadline uint64
 	// calm is true under light load (see measureLoad).
 	calm bool
 	// window is the start of the period over which the load is being measured.
@@ -67,11 +67,8 @@ func measureRetained(log *wal.Log, older, newest raft.Index) retainedLog {
 // due reports whether a snapshot should begin now, and records a deferral for bulk values.
 func (s *snapshots) due(c *Core) bool {
 	bytes := int64(c.log.stats.BytesSinceSnapshot)
-	if (s.manyChanges || bytes >= s.intervalMin(c)) && max(bytes, s.changes) >= s.deferral(c) {
-		if !s.onlyCopiesWAL(c, s.intervalMin(c)) {
-			return true
-		}
-		s.bulkDeferred = true
+	if (s.manyChanges || bytes >= s.intervalMin(c)) && max(bytes, s.changes) >= s.deferral(c) && !s.awaitsBulkLoad(c) {
+		return true
 	}
 	if s.work >= s.workMax(c) {
 		return true
@@ -84,18 +81,34 @@ func (s *snapshots) due(c *Core) bool {
 	return s.dueEarly(c)
 }
 
+// bulkDeferralSeconds limits how long bulk values defer a snapshot. Meanwhile the WAL is the member's only copy of those
+// values, and a corrupt block among them makes all later writes unusable too.
+const bulkDeferralSeconds = 60
+
+// awaitsBulkLoad reports whether a snapshot that is due should wait for the end of a load of bulk values. The first true
+// result starts the deferral.
+func (s *snapshots) awaitsBulkLoad(c *Core) bool {
+	if s.calm || !s.onlyCopiesWAL(c) {
+		return false
+	}
+	if s.bulkDeadline == 0 {
+		s.bulkDeadline = c.now + bulkDeferralSeconds*c.cfg.ticksPerSecond()
+	}
+	return c.now < s.bulkDeadline
+}
+
 // onlyCopiesWAL reports whether a snapshot would be due only because of bulk values that the store still has (see
 // mvcc.Store.BulkWritten). That snapshot would write the values again without saving disk space, and a restart would
-// still have to read them. The snapshot waits, unless:
+// still have to read them. The snapshot may wait, unless:
 //   - no peer could repair a corrupt WAL, so that the member needs the second copy,
 //   - the operator has set the interval,
-//   - the other writes alone reach otherMax bytes,
+//   - the other writes alone reach intervalMin,
 //   - there is no room for a longer interval, or
 //   - the whole WAL, which a restart checks, has outgrown the state.
-func (s *snapshots) onlyCopiesWAL(c *Core, otherMax int64) bool {
+func (s *snapshots) onlyCopiesWAL(c *Core) bool {
 	bytes := int64(c.log.stats.BytesSinceSnapshot)
 	return s.bulk > 0 && s.replicated && c.cfg.SnapshotLogBytes == 0 &&
-		max(bytes, s.changes)-s.bulk < otherMax &&
+		max(bytes, s.changes)-s.bulk < s.intervalMin(c) &&
 		bytes < s.intervalMax(c) &&
 		s.retained.total+bytes < s.stateBytes+s.intervalMin(c)
 }
@@ -113,7 +126,7 @@ func (s *snapshots) workMax(c *Core) int64 {
 // dueEarly reports whether to take a snapshot because the load is light, so that a restart in a quiet period has
 // little to replay.
 func (s *snapshots) dueEarly(c *Core) bool {
-	if !s.calm || int64(c.log.stats.BytesSinceSnapshot) < s.quietLog(c) || s.onlyCopiesWAL(c, s.quietLog(c)) {
+	if !s.calm || int64(c.log.stats.BytesSinceSnapshot) < s.quietLog(c) {
 		return false
 	}
 	if s.calmSnapshot.tick == 0 {

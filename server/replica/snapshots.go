@@ -136,7 +136,7 @@ func (s *snapshots) keepFrom(c *Core) raft.Index {
 	outgrown := s.retained.total+int64(c.log.stats.BytesSinceSnapshot) > max(s.walRoom(c), outgoingCompactionsMax*s.intervalMin(c))
 	for i := range s.outgoing {
 		h := &s.outgoing[i]
-		h.deferred = h.deferred || s.bulkDeferred || s.deferral(c) > s.intervalMin(c)
+		h.deferred = h.deferred || s.bulkDeadline != 0 || s.deferral(c) > s.intervalMin(c)
 		if h.compactions++; h.compactions <= outgoingCompactionsMax && !(h.deferred && outgrown) {
 			first = min(first, h.last.Index+1)
 		}
@@ -196,7 +196,8 @@ func (c *Core) compacted(ev compactedEvent, out *Output) {
 		// A file that has replaced the newest snapshot under the same name may have been found unreadable since.
 		s.damage.unreadable = s.damage.unreadable && ev.Meta.Last == s.newest.Last
 		s.newest, s.bytes = ev.Meta, s.ready.bytes
-		s.ready, s.retained, s.bulkDeferred = nil, ev.Retained, false
+		s.ready = nil
+		s.retained, s.bulkDeadline = ev.Retained, 0
 	}
 	c.node.Compact(ev.Meta, ev.First)
 	s.heal(ev.First, out)
@@ -205,7 +206,7 @@ func (c *Core) compacted(ev compactedEvent, out *Output) {
 // restored records that a peer's snapshot has replaced the log and the state.
 func (s *snapshots) restored(meta raft.SnapshotMeta, out *Output) {
 	s.newest, s.bytes, s.ready, s.installed = meta, s.arrived, nil, meta.Last
-	s.retained, s.bulkDeferred = retainedLog{}, false
+	s.retained, s.bulkDeadline = retainedLog{}, 0
 	// Forget all known corruption: installing the snapshot discards the whole log, including later entries.
 	s.damage = snapshotDamage{places: s.damage.places}
 	s.heal(meta.Last.Index+1, out)
