@@ -112,7 +112,8 @@ func (s *Service) reserveMemory(ctx context.Context, view *state.View, request a
 
 // reserveForWrite waits until there is memory for a write's response, if that may have many keys. This
 // is the last point at which the write can be refused for its response. The size is estimated from
-// what this member has applied.
+// what this member has applied. Rows are reserved for both branches of a transaction, because apply can't wait for
+// memory. The encoding can wait, so its estimate may rely on a predicted branch.
 func (s *Service) reserveForWrite(ctx context.Context, request any, body state.Body) error {
 	memory := reservationOf(ctx)
 	if memory == nil {
@@ -128,7 +129,10 @@ func (s *Service) reserveForWrite(ctx context.Context, request any, body state.B
 	if err := s.reserveMemory(ctx, view, request); err != nil {
 		return err
 	}
-	least, most := expectedPayload(ctx, view.KV, request)
+	least, most := expectedPayload(ctx, view.KV, request, likelyBranches)
+	if least > memory.all.responseMax { // the view may be stale, so a prediction is no reason to refuse
+		least, _ = expectedPayload(ctx, view.KV, request, possibleBranches)
+	}
 	if err := memory.all.checkSize(least); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -88,9 +89,40 @@ func countAt(view *mvcc.View, r *pb.RangeRequest) int64 {
 	return view.Count(r.Key, r.RangeEnd)
 }
 
+// branchSelector returns the branches of a transaction that an estimate considers.
+type branchSelector func(*mvcc.View, *pb.TxnRequest) [][]*pb.RequestOp
+
+func possibleBranches(_ *mvcc.View, r *pb.TxnRequest) [][]*pb.RequestOp {
+	if len(r.GetCompare()) == 0 {
+		return [][]*pb.RequestOp{r.GetSuccess()}
+	}
+	return [][]*pb.RequestOp{r.GetSuccess(), r.GetFailure()}
+}
+
+// cheapKeys is the number of keys that are measured rather than risk a wrong prediction.
+const cheapKeys = 256
+
+// likelyBranches returns the branch that the transaction would take in the view. If the comparisons read about as many
+// keys as the branches, or more, likelyBranches returns all possible branches instead.
+func likelyBranches(view *mvcc.View, r *pb.TxnRequest) [][]*pb.RequestOp {
+	condition := txnFromPB(&pb.TxnRequest{Compare: r.GetCompare()})
+	var compared int64
+	for _, c := range condition.Compare {
+		compared += view.Count(c.Key, c.End)
+	}
+	if rowsOf(view, r) <= compared+cheapKeys {
+		return possibleBranches(view, r)
+	}
+	outcome, _ := view.ReadTxn(condition) // only operations can fail
+	if outcome.Succeeded {
+		return [][]*pb.RequestOp{r.GetSuccess()}
+	}
+	return [][]*pb.RequestOp{r.GetFailure()}
+}
+
 // expectedPayload estimates the payload of a write's response from the view before the write. least
-// and most differ if they depend on a comparison. Only operations that may read many keys count.
-func expectedPayload(ctx context.Context, view *mvcc.View, request any) (least, most int64) {
+// and most are the extremes among the selected branches. Only operations that may read many keys count.
+func expectedPayload(ctx context.Context, view *mvcc.View, request any, branches branchSelector) (least, most int64) {
 	switch r := request.(type) {
 	case *pb.RangeRequest:
 		if q := rangeFromPB(r); manyInRange(r) && q.Listable() {
@@ -101,9 +133,9 @@ func expectedPayload(ctx context.Context, view *mvcc.View, request any) (least, 
 			most = listPayload(ctx, view, &mvcc.RangeRequest{Key: r.Key, End: r.RangeEnd})
 		}
 	case *pb.TxnRequest:
-		least, most = expectedOfOps(ctx, view, r.GetSuccess())
-		if len(r.GetCompare()) > 0 {
-			l, m := expectedOfOps(ctx, view, r.GetFailure())
+		least = math.MaxInt64
+		for _, ops := range branches(view, r) {
+			l, m := expectedOfOps(ctx, view, ops, branches)
 			least, most = min(least, l), max(most, m)
 		}
 		return least, most
@@ -111,9 +143,9 @@ func expectedPayload(ctx context.Context, view *mvcc.View, request any) (least, 
 	return most, most
 }
 
-func expectedOfOps(ctx context.Context, view *mvcc.View, ops []*pb.RequestOp) (least, most int64) {
+func expectedOfOps(ctx context.Context, view *mvcc.View, ops []*pb.RequestOp, branches branchSelector) (least, most int64) {
 	for _, op := range ops {
-		l, m := expectedPayload(ctx, view, requestOf(op))
+		l, m := expectedPayload(ctx, view, requestOf(op), branches)
 		least, most = least+l, most+m
 	}
 	return least, most
