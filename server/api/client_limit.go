@@ -75,8 +75,8 @@ type watcherCount struct {
 // countWatchers begins to count a stream's watchers for its connection.
 func (s *Service) countWatchers(conn WatchConn) *watcherCount {
 	w := &watcherCount{limit: s.watchers, client: conn, shown: activity.WatchesOf(conn.Context())}
-	if p, ok := peer.FromContext(conn.Context()); ok && p.Addr != nil {
-		w.client = p.Addr.String()
+	if id := connIDOf(conn.Context()); id != (connID{}) {
+		w.client = id
 	}
 	return w
 }

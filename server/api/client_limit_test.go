@@ -3,13 +3,17 @@ package api
 import (
 	"context"
 	"net"
+	"net/http"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
+
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 )
 
 // from returns the context of a request from an address.
@@ -21,15 +25,57 @@ func from(ctx context.Context, address string) context.Context {
 	return peer.NewContext(ctx, &peer.Peer{Addr: a})
 }
 
+// eachTransport runs a test with the contexts of two connections from one host.
+func eachTransport(t *testing.T, test func(t *testing.T, conn, otherConn context.Context)) {
+	first, second := &budget.Addr{Conn: new(budget.Conn)}, &budget.Addr{Conn: new(budget.Conn)}
+	t.Run("Unix socket", func(t *testing.T) {
+		unnamed := &net.UnixAddr{Net: "unix", Name: "@"}
+		over := func(local net.Addr) context.Context {
+			return peer.NewContext(bg, &peer.Peer{Addr: unnamed, LocalAddr: local})
+		}
+		test(t, over(first), over(second))
+	})
+	t.Run("gateway", func(t *testing.T) {
+		test(t, context.WithValue(bg, http.LocalAddrContextKey, first), context.WithValue(bg, http.LocalAddrContextKey, second))
+	})
+	t.Run("another program's listener", func(t *testing.T) { test(t, from(bg, "10.0.0.1:1000"), from(bg, "10.0.0.1:1001")) })
+}
+
+func TestWaitsBelongToOneConnection(t *testing.T) {
+	eachTransport(t, func(t *testing.T, conn, otherConn context.Context) {
+		synctest.Test(t, func(t *testing.T) {
+			l := newWaitLimit(time.Second)
+			waitedBefore := func(ctx context.Context) time.Duration {
+				a := l.newAttempt(ctx)
+				defer a.close()
+				a.start(a.key(afterRefusal, 0))
+				waited := time.Since(a.began)
+				_ = a.refused(errDraining, a.key(afterRefusal, 0))
+				return waited
+			}
+			waitedBefore(conn)
+			time.Sleep(retryGap / 2)
+			if waited := waitedBefore(otherConn); waited != 0 {
+				t.Fatalf("another connection's first attempt continues a wait of %v", waited)
+			}
+			if waited := waitedBefore(conn); waited != retryGap/2 {
+				t.Errorf("the second attempt continues a wait of %v, want %v", waited, retryGap/2)
+			}
+		})
+	})
+}
+
 // The watchers of one connection's streams count together. One too many is
 // refused, and its stream goes on. A cancelled watcher and the end of a stream
 // free a place. Other connections have their own count.
-func TestWatchersPerConnectionAreBounded(t *testing.T) {
+func TestWatchersPerConnectionAreBounded(t *testing.T) { eachTransport(t, testWatchersPerConnection) }
+
+func testWatchersPerConnection(t *testing.T, conn, otherConn context.Context) {
 	s := newTester(t, func(b *fakeBackend) { b.limits.WatchersMax = 2 })
 	defer close(s.b.stopped)
-	open := func(address string) *fakeWatch {
+	open := func(conn context.Context) *fakeWatch {
 		w := newFakeWatch(t)
-		w.ctx, w.end = context.WithCancelCause(from(context.Background(), address))
+		w.ctx, w.end = context.WithCancelCause(conn)
 		w.serve(s.svc)
 		return w
 	}
@@ -41,7 +87,7 @@ func TestWatchersPerConnectionAreBounded(t *testing.T) {
 	refused := func(r *pb.WatchResponse) bool {
 		return r.Created && r.Canceled && r.WatchId == -1 && r.CancelReason == rpctypes.ErrGRPCRequestTooManyRequests.Error()
 	}
-	one, two, other := open("10.0.0.1:1000"), open("10.0.0.1:1000"), open("10.0.0.1:1001")
+	one, two, other := open(conn), open(conn), open(otherConn)
 	first := create(one)
 	if r := create(two); first.Canceled || r.Canceled {
 		t.Fatalf("within the bound: %v, %v", first, r)

@@ -8,7 +8,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 )
 
@@ -33,7 +32,7 @@ const (
 
 // waitKey identifies the attempts that belong to one wait.
 type waitKey struct {
-	conn  string
+	conn  connID
 	kind  waitKind
 	lease int64 // only for afterRenewal
 }
@@ -104,7 +103,7 @@ func (l *waitLimit) forget(keys ...waitKey) {
 // attempt is one login, or the unanswered renewals of one stream. Its methods are not safe for concurrent use.
 type attempt struct {
 	limit  *waitLimit
-	conn   string
+	conn   connID
 	parent context.Context
 	ctx    context.Context // ends at the deadline, with the cause errWaitedTooLong
 	cancel context.CancelCauseFunc
@@ -119,10 +118,7 @@ var errWaitedTooLong = status.Error(codes.Unavailable, rpctypes.ErrorDesc(rpctyp
 
 // newAttempt returns an attempt whose clock is stopped. The caller must call close.
 func (l *waitLimit) newAttempt(ctx context.Context) *attempt {
-	a := &attempt{limit: l, parent: ctx}
-	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {
-		a.conn = p.Addr.String()
-	}
+	a := &attempt{limit: l, conn: connIDOf(ctx), parent: ctx}
 	a.ctx, a.cancel = context.WithCancelCause(ctx)
 	return a
 }
