@@ -65,7 +65,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
 .PHONY: test-commands test-simulator test-others test-applications test-failures
-.PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
+.PHONY: test-packages lint lint-sources check test-grpc-go test-32-bit test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
 .PHONY: applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
@@ -136,7 +136,7 @@ test-race:
 	$(TEST_RACE) -run $(call named,$(CONCURRENT)) $(MIXED)
 
 # Tests of servers often wait, and the simulator only computes, so the simulator runs beside them at a lower priority.
-test-simulator: test-grpc-go
+test-simulator: test-grpc-go test-32-bit
 	nice -n 7 $(GO) run ./sim/mutants -quick
 	nice -n 7 $(MAKE) sim-coverage
 	cd sim/consensus/etcdraft && nice -n 7 $(TEST) .
@@ -185,6 +185,16 @@ not_rpc = '^($(shell grep -ho '^func Test[A-Za-z0-9_]*' $(NOT_RPC:%=server/%_tes
 
 test-grpc-go: ## the server's tests of RPC behavior with --rpc-server=grpc-go (part of make test-full)
 	ETCD_RPC_SERVER=grpc-go $(TEST) -skip $(not_rpc) ./server
+
+# This build shares no cache with the others, so it is not optimized. The probe fails on a host that can't run the build.
+GO_386    = GOARCH=386 CGO_ENABLED=0
+FLAGS_386 = '-gcflags=all=-N -l -dwarf=false'
+AGED      = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestAged' ./raft ./mvcc ./wal ./snapshot ./transport ./server)))
+
+test-32-bit: ## the tests that start with old clocks and counters, in a 32-bit build (part of make test-full)
+	@if $(GO_386) $(GO) run $(FLAGS_386) internal/test/platforms/testdata/empty.go; then \
+	  $(GO_386) $(TEST) $(FLAGS_386) -run '^TestAged' $(AGED); \
+	else echo "test-32-bit: skipped, because this host can't run 32-bit x86 programs"; fi
 
 test-browser: ## the explorer and the console in Chromium, and eslint and tsc on their scripts (needs Node)
 	npm --prefix internal/test/browser ci

@@ -75,9 +75,9 @@ func (c *cursor) next() (record, version, bool) {
 // writer uses it. Writes only append to the list, and compaction replaces the list with a new one.
 type history struct {
 	chunks     []*chunk
-	chunkBytes int // target size of a chunk; a single large record may exceed it
-	generation int // incremented whenever compaction replaces the list
-	opened     int // chunks created since compaction last began to look for chunks to merge
+	chunkBytes int   // target size of a chunk; a single large record may exceed it
+	generation int64 // incremented whenever compaction replaces the list
+	opened     int   // chunks created since compaction last began to look for chunks to merge
 
 	sharedBytes int // see Store.ShareValues
 }

@@ -45,7 +45,7 @@ type Hub struct {
 	cursorMin  int64 // no lagging watcher has a lower cursor; spares Step a scan of Hub.behind
 
 	live    cursor // position after the last published record
-	liveGen int    // history.generation for which Hub.live is valid, or -1
+	liveGen int64  // history.generation for which Hub.live is valid, or -1
 
 	// The remaining fields describe the current pass. A pass is one call of Publish or Step, which reads a range
 	// of the history and delivers the matching events.

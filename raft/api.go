@@ -290,7 +290,8 @@ type Progress struct {
 	RecentActive bool
 	// NoRoom is true if the member has reported that its disk is nearly full.
 	NoRoom bool
-	// ActiveTicks is the number of ticks for which RecentActive has been continuously true.
+	// ActiveTicks is the number of ticks for which RecentActive has been continuously true. Like SilentTicks, it
+	// stops at math.MaxInt/2.
 	ActiveTicks int
 	// SilentTicks is the number of ticks since the member's last response or, if it has not
 	// responded, since this leader began replicating to it.

@@ -89,14 +89,14 @@ type inflightAppend struct {
 }
 
 func (p *progress) tick(electionTicks int) {
-	p.silentTicks++
+	countTick(&p.silentTicks)
 	if !p.heard || p.silentTicks >= electionTicks {
 		p.activeTicks = 0
 	} else {
-		p.activeTicks++
+		countTick(&p.activeTicks)
 	}
 	if len(p.inflight) > 0 || p.received > p.match {
-		p.stalledTicks++
+		countTick(&p.stalledTicks)
 	}
 }
 

@@ -150,9 +150,9 @@ func (r *leaderReads) tickOverdue() bool {
 		return false
 	}
 	for k := range r.pipelined {
-		r.pipelined[k].ticks++
+		countTick(&r.pipelined[k].ticks)
 	}
-	r.current.ticks++
+	countTick(&r.current.ticks)
 	return r.current.ticks == overdueTicks
 }
 

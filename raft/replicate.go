@@ -139,7 +139,7 @@ func (n *Node) loadedForPeer(l Loaded) {
 // transfers and read rounds.
 func (n *Node) tickLeader() {
 	l := n.leaderState
-	l.ticks++
+	countTick(&l.ticks)
 	for _, p := range l.progress {
 		p.tick(n.cfg.ElectionTicks)
 		n.sendCommit(p)

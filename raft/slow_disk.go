@@ -59,11 +59,11 @@ func (n *Node) awaitsDisks() bool {
 func (n *Node) tickElection() {
 	switch {
 	case n.leader != 0 || !n.awaitsDisks():
-		n.electionElapsed++
+		countTick(&n.electionElapsed)
 	case n.voteDurable():
 		n.slow.waitTicks--
 	default:
-		n.slow.writeTicks++
+		countTick(&n.slow.writeTicks)
 	}
 }
 

@@ -48,3 +48,23 @@ func TestRegister(t *testing.T) {
 		}()
 	}
 }
+
+// The first command after a long idle period must not pay for each tick of that period. That loop would not end here.
+func TestAgedLeaderDecidesLikeYoungLeader(t *testing.T) {
+	decisions := func(age int64) (all []Decision) {
+		p := Default()
+		for tick := range int64(5 * trialTicks) {
+			all = append(all, p.Propose(Commands{Term: 1, Ticks: age + tick, Committed: 8 * tick, Count: 4, InFlight: 4}))
+		}
+		return all
+	}
+	young := decisions(trialTicks)
+	if !slices.Contains(young, Decision{Wait: patience}) {
+		t.Fatal("the load starts no trial")
+	}
+	for _, age := range []int64{1<<31 - 5, 1<<32 - 5, 1 << 60} {
+		if old := decisions(age); !slices.Equal(old, young) {
+			t.Errorf("after %d idle ticks: %v, want %v", age, old, young)
+		}
+	}
+}

@@ -28,7 +28,7 @@ type fastDisk struct {
 	committed, ticksSeen int64
 
 	known   int // commands that were in flight or waiting when the last entry was committed
-	idle    int // ticks since a command was committed
+	idle    int // ticks since a command was committed, up to trialTicks
 	apart   int // commands that the last tryApart committed
 	backoff int // ticks for which to keep apart, if the last trial found an open loop; otherwise 0
 
@@ -72,6 +72,7 @@ func (d *fastDisk) observe(c *Commands) {
 	if c.Term != d.term {
 		*d = fastDisk{term: c.Term}
 	}
+	d.ticksSeen = max(d.ticksSeen, c.Ticks-trialTicks) // more idle ticks have no further effect
 	for ; d.ticksSeen < c.Ticks; d.ticksSeen++ {
 		d.tick()
 	}
@@ -85,7 +86,7 @@ func (d *fastDisk) observe(c *Commands) {
 func (d *fastDisk) tick() {
 	t := &d.tally
 	t.ticks++
-	d.idle++
+	d.idle = min(d.idle+1, trialTicks)
 	switch {
 	case d.idle >= trialTicks: // the next load may be different
 		d.backoff = 0

@@ -30,7 +30,7 @@ type connection struct {
 	handled atomic.Uint64
 
 	mu           sync.Mutex
-	pings, pongs int
+	pings, pongs int64
 	ponged       chan struct{} // closed and replaced at each pong
 	done         chan struct{} // closed when the reader has returned
 }
@@ -233,7 +233,7 @@ func (c *connection) notePong() {
 	c.ponged = make(chan struct{})
 }
 
-func (c *connection) pingCounts() (pings, pongs int, ponged <-chan struct{}) {
+func (c *connection) pingCounts() (pings, pongs int64, ponged <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.pings, c.pongs, c.ponged

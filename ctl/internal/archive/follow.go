@@ -224,7 +224,7 @@ func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, resta
 	if err == nil {
 		defer source.Close()
 	}
-	responses := 0
+	var responses int64
 	f.heard = time.Now()
 	for stopping := false; err == nil && !stopping; {
 		stopping = ctx.Err() != nil // one more request fetches the writes before the signal

@@ -60,7 +60,7 @@ type collector struct {
 	percent   int
 	live      uint64
 	allocated uint64 // since the start, a period ago
-	quiet     int    // periods
+	quiet     int64  // periods
 	needed    uint64 // live when memory was given back last
 }
 

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"math"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
@@ -24,14 +25,20 @@ const busyTurns = 12
 //
 // The fields are guarded by the actor's turn lock.
 type actorClock struct {
-	reported int         // ticks delivered to the actor so far
-	due      int         // the tick for which timer is set; the ticks before it are idle
+	reported int64       // ticks delivered to the actor so far
+	due      int64       // the tick for which timer is set; the ticks before it are idle
 	timer    *time.Timer // nil before the driver starts
 	turns    int         // since the last turn with a tick
 }
 
 // sleeping reports whether the actor may not run at the next tick.
 func (c *actorClock) sleeping() bool { return c.due > c.reported+1 }
+
+// passed returns the number of ticks to deliver, given the time since the driver began. Ticks that don't fit in one
+// replica.TickEvent are left for the next call.
+func (c *actorClock) passed(uptime time.Duration) int {
+	return int(min(int64(uptime/tickInterval)-c.reported, math.MaxInt))
+}
 
 // startClock schedules the first tick of actor id.
 func (d *driver) startClock(id replica.ActorID) {
@@ -46,7 +53,7 @@ func (d *driver) startClock(id replica.ActorID) {
 	t.clock.timer = time.AfterFunc(d.untilTick(t.clock.due), wake)
 }
 
-func (d *driver) untilTick(tick int) time.Duration {
+func (d *driver) untilTick(tick int64) time.Duration {
 	return time.Until(d.began.Add(time.Duration(tick) * tickInterval))
 }
 
@@ -63,7 +70,7 @@ func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Outpu
 	if id == replica.ToCore && c.reported > 0 { // the first tick also covers the start
 		d.notePause(time.Duration(passed-1) * tickInterval)
 	}
-	c.reported += passed
+	c.reported += int64(passed)
 	if rest := (replica.TickEvent{To: id, Ticks: passed}); id == replica.ToLog {
 		d.stepWAL(rest, out) // a tick can cause a WAL write, which the metrics must count
 	} else {
@@ -87,7 +94,7 @@ func (d *driver) scheduleTick(id replica.ActorID, ticked bool) {
 	}
 	// Ticks that passed during this turn were not slept through, and must reach the actor as a stall.
 	if !busy && d.lowLoad.Now() && d.untilTick(due) > 0 {
-		due += d.idleTicks(id)
+		due += int64(d.idleTicks(id))
 	}
 	if ticked && due != c.due || due < c.due {
 		c.due = due

@@ -31,7 +31,10 @@ type soleMember struct {
 }
 
 // startRestedMember returns a member that has been the leader for several seconds, without a request.
-func startRestedMember(t *testing.T) *soleMember {
+func startRestedMember(t *testing.T) *soleMember { return startAgedMember(t, 0) }
+
+// startAgedMember is like startRestedMember, for a member whose clock starts at the given tick.
+func startAgedMember(t *testing.T, tick int64) *soleMember {
 	cfg := replica.DefaultConfig()
 	cfg.FS, cfg.Dir, cfg.Rand = disk.NewMem(), "/data", rand.New(rand.NewPCG(1, 1))
 	cfg.Member, cfg.Cluster, cfg.SegmentBytes = 1, 1, 64<<10
@@ -60,6 +63,7 @@ func startRestedMember(t *testing.T) *soleMember {
 			m.marks.Store(r.Log.Stats().Marks)
 		}
 	}
+	m.began = m.began.Add(-time.Duration(tick) * tickInterval)
 	m.start()
 	t.Cleanup(func() {
 		m.halt()
@@ -103,24 +107,35 @@ func TestIdleActorsSleepThroughTicks(t *testing.T) {
 // A write wakes the actors. The idle mark follows within 20 ms, and a lease expires within two ticks of its TTL,
 // although the actors sleep in between.
 func TestSleepingActorsKeepDeadlines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := startRestedMember(t)
-		marks := m.marks.Load()
-		m.grant(t, 10)
-		expiry := time.Now().Add(10 * time.Second)
-		time.Sleep(20 * time.Millisecond)
-		if got := m.marks.Load() - marks; got != 1 {
-			t.Errorf("%d marks 20 ms after a write, want 1", got)
-		}
-		time.Sleep(time.Until(expiry))
-		if m.leases.Load() != 0 {
-			t.Error("the lease expired early")
-		}
-		time.Sleep(2 * tickInterval)
-		if m.leases.Load() != 1 {
-			t.Error("the lease expired late")
-		}
-	})
+	synctest.Test(t, func(t *testing.T) { startRestedMember(t).wantDeadlinesKept(t) })
+}
+
+// The clock passes each limit while the lease runs.
+func TestAgedClockKeepsDeadlines(t *testing.T) {
+	for _, limit := range []int64{1 << 31, 1 << 32} {
+		synctest.Test(t, func(t *testing.T) {
+			m := startAgedMember(t, limit-int64(8*time.Second/tickInterval))
+			m.wantDeadlinesKept(t)
+		})
+	}
+}
+
+func (m *soleMember) wantDeadlinesKept(t *testing.T) {
+	marks := m.marks.Load()
+	m.grant(t, 10)
+	expiry := time.Now().Add(10 * time.Second)
+	time.Sleep(20 * time.Millisecond)
+	if got := m.marks.Load() - marks; got != 1 {
+		t.Errorf("%d marks 20 ms after a write, want 1", got)
+	}
+	time.Sleep(time.Until(expiry))
+	if m.leases.Load() != 0 {
+		t.Error("the lease expired early")
+	}
+	time.Sleep(2 * tickInterval)
+	if m.leases.Load() != 1 {
+		t.Error("the lease expired late")
+	}
 }
 
 // The apply actor has no work after a write, and the log actor only has to write the idle mark.

@@ -153,7 +153,7 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	if id == replica.ToCore {
 		d.lowLoad.Events(len(events) + len(requests))
 	}
-	passed := int(began.Sub(d.began)/tickInterval) - t.clock.reported
+	passed := t.clock.passed(began.Sub(d.began))
 	if passed <= 0 && len(events) == 0 && len(requests) == 0 {
 		return 0 // another goroutine has already drained the mailbox
 	}

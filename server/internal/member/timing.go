@@ -51,13 +51,15 @@ func (m *Member) traceRequest(trace *activity.Trace, kind replica.RequestKind, t
 // longMicros is the least duration of a step that longSteps remembers.
 const longMicros = 10_000
 
+const longStepsKept = 512
+
 // longSteps remembers when an actor's latest long steps ran. Times are those of stopwatch.Watch.Micros.
 type longSteps struct {
 	since atomic.Int64 // the start of the step in progress, or 0
 
 	mu    sync.Mutex
-	steps [512]struct{ from, to int64 } // a ring
-	count int
+	steps [longStepsKept]struct{ from, to int64 } // a ring
+	count int64
 }
 
 func (l *longSteps) begin() { l.since.Store(stopwatch.Start().Micros()) }
@@ -66,8 +68,9 @@ func (l *longSteps) end() time.Duration {
 	from, to := l.since.Swap(0), stopwatch.Start().Micros()
 	if to-from >= longMicros {
 		l.mu.Lock()
-		step := &l.steps[l.count%len(l.steps)]
-		step.from, step.to, l.count = from, to, l.count+1
+		step := &l.steps[l.count%longStepsKept]
+		step.from, step.to = from, to
+		l.count++
 		l.mu.Unlock()
 	}
 	return time.Duration(to-from) * time.Microsecond
@@ -83,8 +86,8 @@ func (l *longSteps) overlap(from, to int64) (sum int64) {
 	if since := l.since.Load(); since != 0 && to-since >= longMicros {
 		sum = to - max(since, from)
 	}
-	for i := l.count - 1; i >= max(l.count-len(l.steps), 0) && l.steps[i%len(l.steps)].to > from; i-- {
-		step := l.steps[i%len(l.steps)]
+	for i := l.count - 1; i >= max(l.count-longStepsKept, 0) && l.steps[i%longStepsKept].to > from; i-- {
+		step := l.steps[i%longStepsKept]
 		sum += max(min(step.to, to)-max(step.from, from), 0)
 	}
 	return sum

@@ -54,3 +54,15 @@ func TestPausedMemberBlamesNoPeer(t *testing.T) {
 		}
 	})
 }
+
+func TestAgedRingKeepsLongSteps(t *testing.T) {
+	l := longSteps{count: 1<<31 - 2}
+	from := stopwatch.Start().Micros() - longMicros
+	for range 4 {
+		l.since.Store(from)
+		l.end()
+	}
+	if got := l.overlap(from, from+longMicros); got != 4*longMicros {
+		t.Errorf("four steps cover %d µs, want %d", got, 4*longMicros)
+	}
+}

@@ -14,8 +14,8 @@ type closedStreams struct {
 }
 
 func (s *closedStreams) addCut(id uint32) {
-	s.cut[s.next%len(s.cut)] = id
-	s.next++
+	s.cut[s.next] = id
+	s.next = (s.next + 1) % len(s.cut)
 }
 
 func (s *closedStreams) wasCut(id uint32) bool { return slices.Contains(s.cut[:], id) }

@@ -21,7 +21,7 @@ type pings struct {
 
 	// The client's pings.
 	last     time.Time
-	strikes  int
+	strikes  int64
 	second   time.Time // start of the current one-second counting period
 	inSecond int       // strikes in that period
 	excused  bool      // data or headers were sent since the last ping; clients then ping to estimate bandwidth

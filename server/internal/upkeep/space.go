@@ -26,7 +26,7 @@ const (
 // it, so that a store at its limit doesn't alternate between the two.
 type disarmer struct {
 	below       int64 // bytes
-	checksBelow int   // checks in a row that found room
+	checksBelow int64 // checks in a row that found room
 }
 
 // newDisarmer returns nil if only clients disarm alarms.
