@@ -183,6 +183,13 @@ func (s *Service) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, e
 	if reads := txnReads(r); reads.only && !(reads.nested && s.backend.Head().Corrupt) {
 		return s.readTxn(ctx, r, txn, reads)
 	}
+	if succeeds, ok := s.avoidsLongList(ctx, r, txn); ok {
+		return s.writeWithoutList(ctx, r, succeeds)
+	}
+	return s.writeTxn(ctx, r, txn)
+}
+
+func (s *Service) writeTxn(ctx context.Context, r *pb.TxnRequest, txn *mvcc.TxnRequest) (*pb.TxnResponse, error) {
 	if err := s.reserveForWrite(ctx, r, txn); err != nil {
 		return nil, err
 	}

@@ -99,25 +99,12 @@ func possibleBranches(_ *mvcc.View, r *pb.TxnRequest) [][]*pb.RequestOp {
 	return [][]*pb.RequestOp{r.GetSuccess(), r.GetFailure()}
 }
 
-// cheapKeys is the number of keys that are measured rather than risk a wrong prediction.
-const cheapKeys = 256
-
-// likelyBranches returns the branch that the transaction would take in the view. If the comparisons read about as many
-// keys as the branches, or more, likelyBranches returns all possible branches instead.
+// likelyBranches returns the predicted branch, or all possible branches if a prediction would save too little.
 func likelyBranches(view *mvcc.View, r *pb.TxnRequest) [][]*pb.RequestOp {
-	condition := txnFromPB(&pb.TxnRequest{Compare: r.GetCompare()})
-	var compared int64
-	for _, c := range condition.Compare {
-		compared += view.Count(c.Key, c.End)
+	if succeeds, ok := predict(view, r); ok {
+		return [][]*pb.RequestOp{branchOf(r, succeeds)}
 	}
-	if rowsOf(view, r) <= compared+cheapKeys {
-		return possibleBranches(view, r)
-	}
-	outcome, _ := view.ReadTxn(condition) // only operations can fail
-	if outcome.Succeeded {
-		return [][]*pb.RequestOp{r.GetSuccess()}
-	}
-	return [][]*pb.RequestOp{r.GetFailure()}
+	return possibleBranches(view, r)
 }
 
 // expectedPayload estimates the payload of a write's response from the view before the write. least

@@ -11,15 +11,16 @@ import (
 	"google.golang.org/grpc/status"
 )
 
+func listTo(end string) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte(end)}}}
+}
+
 // A write reserves bytes for exactly the keys that it has walked, so the reservation shows which branches were read.
 func TestWriteMeasuresOnlyItsLikelyBranch(t *testing.T) {
 	const keys, responseMax = 1000, 50_000 // one list fits in a response, and two lists don't
 	s := newTester(t)
 	for i := range keys {
 		s.put(fmt.Sprintf("k%03d", i), "v")
-	}
-	listTo := func(end string) *pb.RequestOp {
-		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte(end)}}}
 	}
 	txn := func(c *pb.Compare, success, failure []*pb.RequestOp) *pb.TxnRequest {
 		return &pb.TxnRequest{Compare: []*pb.Compare{c}, Success: success, Failure: failure}

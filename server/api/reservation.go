@@ -87,12 +87,18 @@ func (r *reservation) take(ctx context.Context, kind budget.Kind, bytes int64) (
 	return h, ToGRPC(err)
 }
 
-// reserveRows reserves memory for the given number of rows. A request calls it at most once.
+// reserveRows reserves memory for the given number of rows. The reservation must hold no rows.
 func (r *reservation) reserveRows(ctx context.Context, keys int64) (err error) {
 	if r != nil && keys > fewKeys {
 		r.rows, err = r.take(ctx, budget.Rows, keys*keyBytes)
 	}
 	return err
+}
+
+// reset returns the memory of a discarded result, so that the request can reserve memory again.
+func (r *reservation) reset() {
+	r.rows.Release()
+	r.bytes.Release()
 }
 
 // checkSize refuses a response that exceeds the limit.
