@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -114,6 +115,9 @@ type doctor struct {
 	rows   []memberStatus // of the cluster
 	pages  []metricsPage
 	doubts []doubt
+
+	bundles []bundle
+	inUse   []*x509.Certificate // the chains of the checked files, and of this command's connections
 }
 
 func (d *doctor) examine(ctx context.Context) {
@@ -123,6 +127,7 @@ func (d *doctor) examine(ctx context.Context) {
 	d.checkMemory()
 	d.checkCertificates()
 	d.checkCluster(ctx)
+	d.reportBundles()
 	d.reportDoubts()
 	d.checkWriteVolume()
 	d.checkRecovery()

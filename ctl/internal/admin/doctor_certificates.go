@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/x509"
 	"errors"
@@ -25,15 +24,22 @@ func (d *doctor) checkCertificates() {
 	now, clients, peers := time.Now(), d.config.ClientTLS, d.config.PeerTLS
 	d.checkTLSFiles(clients, certcheck.Plane{URLs: urlsOf(d.config.AdvertiseClientURLs)}, now)
 	d.checkTLSFiles(peers, certcheck.Plane{Peer: true, URLs: urlsOf(d.config.InitialAdvertisePeerURLs)}, now)
-	files := []string{
-		clients.CertFile, clients.ClientCertFile, clients.TrustedCAFile, peers.CertFile, peers.ClientCertFile, peers.TrustedCAFile,
-		d.flags.TLS.Cert, d.flags.TLS.CACert,
-	}
-	for i, file := range files {
-		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !slices.Contains(files[:i], file) { // a pipe can be read only once
-			d.checkCertificate(file, now)
+	var checked []string
+	check := func(ca string, leaves ...string) {
+		for _, file := range append(leaves, ca) {
+			certs := readRegular(file)
+			if len(certs) > 0 && file != ca {
+				d.inUse = append(d.inUse, certcheck.Chain(certs, readRegular(ca))...)
+			}
+			if len(certs) > 0 && !slices.Contains(checked, file) {
+				checked = append(checked, file)
+				d.checkExpiry(file, certs, now)
+			}
 		}
 	}
+	check(clients.TrustedCAFile, clients.CertFile, clients.ClientCertFile)
+	check(peers.TrustedCAFile, peers.CertFile, peers.ClientCertFile)
+	check(d.flags.TLS.CACert, d.flags.TLS.Cert)
 }
 
 // checkTLSFiles loads the files as a start does, and reports why new connections would fail.
@@ -104,39 +110,12 @@ func (d *doctor) reportDoubts() {
 // hasReported reports whether a finding about a certificate already has the beginning of text. A member's own
 // report adds the consequences to the same words.
 func (d *doctor) hasReported(text string) bool {
+	for _, b := range d.bundles { // reportBundles follows
+		if slices.ContainsFunc(b.certs, func(c *x509.Certificate) bool { return strings.HasPrefix(text, b.describe(c)) }) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(d.found, func(f finding) bool {
 		return f.About == "certificate" && strings.HasPrefix(cli.Visible(text), f.Found)
 	})
-}
-
-func (d *doctor) checkCertificate(file string, now time.Time) {
-	if certs, _ := tlsfiles.ReadCertificates(file); len(certs) > 0 { // loading the file reports any error
-		d.checkExpiry(file, certs, now)
-	}
-}
-
-// checkExpiry reports the first certificate that is due, among those that the file has no renewal of.
-func (d *doctor) checkExpiry(file string, certs []*x509.Certificate, now time.Time) {
-	needed := certs[0] // a leaf, or else the last usable CA
-	if needed.IsCA {
-		needed = slices.MaxFunc(certs, certcheck.ByExpiry)
-	}
-	current := slices.DeleteFunc(slices.SortedFunc(slices.Values(certs), certcheck.ByExpiry), func(c *x509.Certificate) bool {
-		return c != needed && slices.ContainsFunc(certs, func(other *x509.Certificate) bool {
-			return bytes.Equal(other.RawSubject, c.RawSubject) && certcheck.ByExpiry(other, c) > 0
-		})
-	})
-	report := func(level string, code reason.Code, c *x509.Certificate, do string) {
-		d.addCoded(level, "certificate", reason.Condition{Code: code, Text: certcheck.Expiry{Path: file, Cert: c}.Describe(now)}, do)
-	}
-	switch due := slices.IndexFunc(current, func(c *x509.Certificate) bool { return certcheck.Due(c, now) }); {
-	case now.After(needed.NotAfter):
-		report(levelProblem, reason.CertificateExpired, needed, advice.For(reason.CertificateExpired))
-	case due < 0:
-		d.add(levelOK, "certificate", fmt.Sprintf("%s is valid until %s", file, current[0].NotAfter.Format(time.DateOnly)), "")
-	case now.After(current[due].NotAfter):
-		report(levelWarning, reason.CertificateExpired, current[due], "renew that certificate if a chain needs it, or remove it from the file; no restart is needed")
-	default:
-		report(levelWarning, reason.CertificateExpires, current[due], advice.For(reason.CertificateExpires))
-	}
 }

@@ -205,6 +205,7 @@ func (d *doctor) askMember(ctx context.Context, secure *tls.Config, r *memberSta
 		return unknown
 	}
 	defer answer.Body.Close()
+	d.recordChain(answer.TLS)
 	if theirs, err := http.ParseTime(answer.Header.Get("Date")); err == nil {
 		if apart := time.Since(theirs).Truncate(time.Second); apart.Abs() >= clocksApartMax {
 			d.add(levelWarning, "clock", fmt.Sprintf("the clocks of this machine and %s differ by %v", r.label(), apart.Abs()),

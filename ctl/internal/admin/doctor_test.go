@@ -41,7 +41,9 @@ func TestExpiredCertificateInBundle(t *testing.T) {
 		"leaf":              {[]*x509.Certificate{expiredLeaf, current.Cert}, levelProblem},
 	} {
 		var text bytes.Buffer
-		(&doctor{out: &cli.Printer{W: &text}}).checkExpiry("file", c.certs, now)
+		d := &doctor{out: &cli.Printer{W: &text}}
+		d.checkExpiry("file", c.certs, now)
+		d.reportBundles()
 		if !strings.HasPrefix(text.String(), c.level) {
 			t.Errorf("%s: want %s: %s", name, c.level, &text)
 		}
@@ -96,7 +98,7 @@ func TestCertificatesNearTheirEnd(t *testing.T) {
 	for level, now := range map[string]time.Time{levelOK: end.AddDate(0, -2, 0), levelWarning: end.AddDate(0, 0, -7), levelProblem: end.AddDate(0, 0, 2)} {
 		var text bytes.Buffer
 		d := &doctor{out: &cli.Printer{W: &text}}
-		d.checkCertificate(file, now)
+		d.checkExpiry(file, readRegular(file), now)
 		if !strings.HasPrefix(text.String(), level) {
 			t.Errorf("want %s: %s", level, &text)
 		}

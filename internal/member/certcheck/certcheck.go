@@ -5,7 +5,6 @@ package certcheck
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -93,8 +92,11 @@ func (p *Plane) Checks(set *tlsfiles.Set, now time.Time) (checks []Check) {
 				check(advertised, false, leaf.VerifyHostname(u.Hostname()) == nil, "doesn't name the host of the advertised URL %s", advertised)
 			}
 		}
-		if set.Pool != nil {
-			check("issuer", false, trusted(c.chain, set.Pool, now), "has no valid chain to a CA in %s (the issuer is %q)", p.Files.CA, leaf.Issuer)
+		certain, err := c.checkIntermediates(set.CAs, now)
+		check("intermediates", certain, err == nil, "has an unusable intermediate CA (the issuer is %q): %v", leaf.Issuer, err)
+		if set.Pool != nil && !certain {
+			trusted := c.verify(set.Pool, now) == nil
+			check("issuer", false, trusted, "has no valid chain to a CA in %s (the issuer is %q)", p.Files.CA, leaf.Issuer)
 		}
 	}
 	return checks
@@ -104,17 +106,6 @@ func (p *Plane) Checks(set *tlsfiles.Set, now time.Time) (checks []Check) {
 func permits(leaf *x509.Certificate, usage x509.ExtKeyUsage) bool {
 	return len(leaf.ExtKeyUsage)+len(leaf.UnknownExtKeyUsage) == 0 ||
 		slices.Contains(leaf.ExtKeyUsage, usage) || slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageAny)
-}
-
-// trusted reports whether the chain leads to one of the roots. An invalid date in the leaf is reported elsewhere.
-func trusted(chain []*x509.Certificate, roots *x509.CertPool, now time.Time) bool {
-	o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
-	for _, cert := range chain[1:] {
-		o.Intermediates.AddCert(cert)
-	}
-	_, err := chain[0].Verify(o)
-	var invalid x509.CertificateInvalidError
-	return err == nil || errors.As(err, &invalid) && invalid.Reason == x509.Expired
 }
 
 // Date formats the beginning or end of a certificate's validity.

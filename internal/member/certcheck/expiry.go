@@ -17,8 +17,6 @@ const (
 	noticeMax   = 30 * 24 * time.Hour
 	// noticeMaxCA is longer, because a new CA must reach every client.
 	noticeMaxCA = 90 * 24 * time.Hour
-	// chainMax ends the search for issuers among CAs that sign each other.
-	chainMax = 8
 )
 
 // Due reports whether the certificate has expired, or expires so soon that an operator must act.
@@ -57,7 +55,7 @@ func (e Expiry) Describe(now time.Time) string {
 func (p *Plane) Expiries(set *tlsfiles.Set, verified func(ca *x509.Certificate) bool) (list []Expiry) {
 	needed := slices.DeleteFunc(slices.Clone(set.CAs), func(ca *x509.Certificate) bool { return !verified(ca) })
 	for _, c := range p.presented(set) {
-		for cert, n := c.chain[0], 0; cert != nil && n < chainMax; cert, n = issuerOf(cert, c.chain[1:], set.CAs), n+1 {
+		for n, cert := range Chain(c.chain, set.CAs) {
 			if n > 0 && slices.Contains(set.CAs, cert) {
 				needed = append(needed, cert)
 				break
@@ -77,15 +75,4 @@ func (p *Plane) Expiries(set *tlsfiles.Set, verified func(ca *x509.Certificate) 
 		}
 	}
 	return list
-}
-
-// issuerOf returns the issuer of cert that expires last, or nil if cert is a root or its issuer is not among the candidates.
-func issuerOf(cert *x509.Certificate, sent, trusted []*x509.Certificate) (issuer *x509.Certificate) {
-	for _, c := range slices.Concat(trusted, sent) {
-		later := issuer == nil || ByExpiry(c, issuer) > 0
-		if later && !c.Equal(cert) && bytes.Equal(c.RawSubject, cert.RawIssuer) && cert.CheckSignatureFrom(c) == nil {
-			issuer = c
-		}
-	}
-	return issuer
 }

@@ -3,7 +3,6 @@ package certwatch
 import (
 	"crypto/x509"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -46,9 +45,7 @@ func (p *Plane) Verified(chains [][]*x509.Certificate) {
 	if len(chains) == 0 {
 		return
 	}
-	chain := slices.MaxFunc(chains, func(a, b []*x509.Certificate) int {
-		return certcheck.ByExpiry(slices.MinFunc(a, certcheck.ByExpiry), slices.MinFunc(b, certcheck.ByExpiry))
-	})
+	chain := certcheck.LongestLived(chains)
 	p.roots.LoadOrStore(string(chain[len(chain)-1].Raw), nil)
 	if leaf, now := chain[0], p.watcher.now(); !p.Peer && certcheck.Due(leaf, now) {
 		if _, due := p.clients.Due(leaf.Subject.String(), now); due {
