@@ -39,6 +39,9 @@ type ImportOptions struct {
 	AllowFewerMembers bool
 	// AllowMissingWrites accepts etcd's own database although it lacks committed writes that are in etcd's WAL.
 	AllowMissingWrites bool
+	// MovableFolder makes an import keep the snapshot in the folder "member" until the first start. As after
+	// "etcdutl snapshot restore", that folder alone then restores the member in another data directory.
+	MovableFolder bool
 	// Progress, if not nil, receives a line at the start of each phase.
 	Progress io.Writer
 	// Point, if not nil, supplies the data. The file name is then the name of the archive.

@@ -174,6 +174,7 @@ func (in *installation) run() (r Restored, err error) {
 			return r, err
 		}
 	}
+	defer os.RemoveAll(filepath.Dir(in.scratchFile()))
 	if err = writeInstallMarker(in.fs, in.set.DataDir, in.commandLine()); err == nil {
 		r, err = in.prepareWithFloor()
 	}
@@ -194,11 +195,27 @@ func (in *installation) run() (r Restored, err error) {
 			r.OldData = append(r.OldData, dir)
 		}
 	}
-	folder := folderOf(in.fs, in.set)
-	if err := cmp.Or(folder.Mark(0), folder.MarkUnused()); err != nil {
+	if err := in.markFolder(); err != nil {
 		return r, err
 	}
 	return r, errors.Join(removeScratch(in.set.DataDir), removeInstallMarker(in.fs, in.set.DataDir))
+}
+
+func (in *installation) movable() bool {
+	return in.command == importCommand && in.options.MovableFolder
+}
+
+// scratchFile is the unpacked snapshot. It is in the data directory, since the member's user can write there.
+func (in *installation) scratchFile() string { return filepath.Join(in.set.DataDir, scratchDir, "db") }
+
+// markFolder ties the member folder to the new data.
+func (in *installation) markFolder() error {
+	folder := folderOf(in.fs, in.set)
+	if err := cmp.Or(folder.Mark(0), folder.MarkUnused()); err != nil || !in.movable() {
+		return err
+	}
+	restore := datadir.Restore{Member: in.set.Member, Cluster: in.set.Cluster, Initial: in.set.Initial, Raise: in.options.RaiseRevision}
+	return folder.MakeMovable(in.scratchFile(), restore)
 }
 
 // checkEmpty accepts data whose member folder was removed, since a start would set that data aside.
@@ -247,13 +264,14 @@ func (in *installation) prepare() (got Imported, err error) {
 	if err := recovery.DropPrepared(in.fs, in.dirs...); err != nil {
 		return got, err
 	}
-	// The copy is made in the data directory, since the member's user can write there.
-	scratch := filepath.Join(in.set.DataDir, scratchDir)
+	database := in.scratchFile()
+	scratch := filepath.Dir(database)
 	if err := errors.Join(os.RemoveAll(scratch), os.Mkdir(scratch, 0o700)); err != nil {
 		return got, err
 	}
-	defer os.RemoveAll(scratch)
-	database := filepath.Join(scratch, "db")
+	if !in.movable() {
+		defer os.RemoveAll(scratch) // the next steps may need the space
+	}
 	warning, backlogErr := in.checkBacklog() // before the copy, in case etcd stops meanwhile
 	in.progress("unpacking the file (1/3)")
 	if err := cmp.Or(in.unpack(database), backlogErr); err != nil {

@@ -86,6 +86,9 @@ func removeScratch(dir string) error {
 func (in *installation) commandLine() string {
 	set, preset := in.set, DefaultConfig()
 	words := []string{"holdfast", in.command, shellPath(in.file), "--data-dir=" + shellPath(set.DataDir)}
+	if in.movable() {
+		words[1] = "snapshot restore"
+	}
 	add := func(needed bool, flags string) {
 		if needed {
 			words = append(words, flags)

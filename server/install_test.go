@@ -86,9 +86,16 @@ func TestInstallCrashAtEveryOperation(t *testing.T) {
 				_, err := ImportSnapshot(onDisk(cfg, before), file, ImportOptions{})
 				noError(t, err)
 			}
-			crashInstall(t, c.command, cfg, file, before)
+			crashInstall(t, c.command, cfg, file, before, false)
 		})
 	}
+}
+
+func TestSnapshotRestoreCrashAtEveryOperation(t *testing.T) {
+	cfg, content := stoppedWithSnapshot(t, 1)
+	cfg.DataDir = t.TempDir()
+	cfg.WALDir = cfg.DataDir
+	crashInstall(t, importCommand, cfg, fileWith(t, content), disk.NewMem(), true)
 }
 
 func onDisk(cfg Config, fs disk.FS) Config {
@@ -96,8 +103,8 @@ func onDisk(cfg Config, fs disk.FS) Config {
 	return cfg
 }
 
-func crashInstall(t *testing.T, command string, cfg Config, file string, before *disk.Mem) {
-	options, refusals := ImportOptions{RaiseRevision: 100}, 0
+func crashInstall(t *testing.T, command string, cfg Config, file string, before *disk.Mem, movable bool) {
+	options, refusals := ImportOptions{RaiseRevision: 100, MovableFolder: movable}, 0
 	installed := func(fs disk.FS) bool {
 		found, err := replica.Salvage(fs, cfg.DataDir, cfg.WALDir)
 		return err == nil && found.Revision == 102
@@ -116,6 +123,10 @@ func crashInstall(t *testing.T, command string, cfg Config, file string, before 
 		killed.SetInjector(nil)
 		for _, fs := range []*disk.Mem{killed, cut} {
 			marked := slices.Contains(names(fs), installMarkerFile)
+			advice := "holdfast " + command
+			if movable && markedCommand(fs, cfg.DataDir) != "" {
+				advice = "holdfast snapshot restore"
+			}
 			switch {
 			case !marked && installed(fs):
 				continue
@@ -123,7 +134,7 @@ func crashInstall(t *testing.T, command string, cfg Config, file string, before 
 				t.Fatalf("the finished command is not durable: %q", names(fs))
 			case marked || !slices.Equal(names(fs), names(before)):
 				refusals++
-				if err := startError(onDisk(cfg, fs)); !errors.Is(err, ErrImportIncomplete) || !strings.Contains(err.Error(), "holdfast "+command) {
+				if err := startError(onDisk(cfg, fs)); !errors.Is(err, ErrImportIncomplete) || !strings.Contains(err.Error(), advice) {
 					t.Fatalf("operation %d, files %q: start returned %v", k, names(fs), err)
 				}
 			}

@@ -34,6 +34,8 @@ func (f memberFolder) plan() (state datadir.State, restore datadir.Restore, err 
 		if restore, err = f.ReadRestore(); errors.As(err, new(datadir.Unimportable)) {
 			err = f.refuseEtcd(err)
 		}
+	case datadir.MovedIn:
+		restore, err = readSeed(f.Dirs)
 	case datadir.EtcdBeside:
 		err = f.refuseEtcd(errEtcdBeside)
 	default:
@@ -99,6 +101,8 @@ func (s *Server) resetOrImport(f memberFolder) error {
 	case err != nil:
 	case state == datadir.EtcdOnly:
 		old, err = s.importRestore(f, restore)
+	case state == datadir.MovedIn:
+		old, err = s.importSeed(f, restore)
 	case state == datadir.Removed:
 		if old, err = f.Reset(); err != nil {
 			err = fmt.Errorf("%s was removed, but the member's data cannot be set aside: %w", f.Folder(), err)
@@ -110,28 +114,50 @@ func (s *Server) resetOrImport(f memberFolder) error {
 	return err
 }
 
-func (s *Server) importRestore(f memberFolder, restore datadir.Restore) (old []string, err error) {
-	s.log.Info("importing the database restored by etcdutl", "file", f.Database())
-	var got Imported
+// importDatabase replaces the member's data with a database in the folder, and returns where any old data is.
+func (f memberFolder) importDatabase(database string, restore datadir.Restore) (got Imported, old []string, err error) {
+	defer debug.FreeOSMemory() // the member is about to load the same data again
+	in := installation{command: importCommand, file: database, set: f.set, fs: f.FS, options: ImportOptions{RaiseRevision: restore.Raise}}
 	old, err = f.Import(func() (err error) {
-		in := installation{command: importCommand, file: f.Database(), set: s.settings, fs: s.fs}
-		got, err = in.build(f.Database(), restore.Member, restore.Cluster, restore.Initial)
+		got, err = in.build(database, restore.Member, restore.Cluster, restore.Initial)
 		return err
 	})
+	return got, old, err
+}
+
+// importSeed logs no adjustments, because the restore has printed them.
+func (s *Server) importSeed(f memberFolder, restore datadir.Restore) (old []string, err error) {
+	s.log.Info("importing the member folder of holdfast snapshot restore", "file", f.Seed())
+	got, old, err := f.importDatabase(f.Seed(), restore)
+	if err != nil {
+		return nil, fmt.Errorf("import the restored member folder: %w", err)
+	}
+	s.log.Info("imported the member folder; removing that folder resets this member", "keys", got.Keys, "revision", got.Revision,
+		"member-id", settings.Hex(got.Member), "cluster-id", settings.Hex(got.Cluster), "voters", got.Voters)
+	s.warnSmallerCluster("holdfast", got)
+	return old, nil
+}
+
+func (s *Server) importRestore(f memberFolder, restore datadir.Restore) (old []string, err error) {
+	s.log.Info("importing the database restored by etcdutl", "file", f.Database())
+	got, old, err := f.importDatabase(f.Database(), restore)
 	if err != nil {
 		return nil, fmt.Errorf("import etcd's database: %w", err)
 	}
-	debug.FreeOSMemory() // the member is about to load the same data again
 	s.log.Info("imported etcd's database; member/snap and member/wal are no longer used, but removing the member folder resets this member",
 		"keys", got.Keys, "revision", got.Revision, "member-id", settings.Hex(got.Member), "cluster-id", settings.Hex(got.Cluster), "voters", got.Voters)
 	for adjustment := range strings.Lines(got.Adjustments) {
 		s.log.Warn("the import adjusted a row of etcd's database", "adjustment", strings.TrimSpace(adjustment))
 	}
-	if listed := len(s.settings.Initial.Members); got.Voters < listed {
-		s.log.Warn("etcdutl restored a smaller cluster than --initial-cluster lists; unless that is intended, repeat the restore with --initial-cluster on every member",
-			"restored-voters", got.Voters, "listed", listed)
-	}
+	s.warnSmallerCluster("etcdutl", got)
 	return old, nil
+}
+
+func (s *Server) warnSmallerCluster(program string, got Imported) {
+	if listed := len(s.settings.Initial.Members); got.Voters < listed {
+		s.log.Warn(program+" restored a smaller cluster than --initial-cluster lists; "+
+			"unless that is intended, repeat the restore with --initial-cluster on every member", "restored-voters", got.Voters, "listed", listed)
+	}
 }
 
 // markAfterStart covers a WAL that the start has created, or has not opened exactly once. An open

@@ -44,6 +44,21 @@ func refuseFolder(d datadir.Dirs, state datadir.State) error {
 	return nil
 }
 
+// readSeed returns the member that a moved folder describes, or the error that refuses the start.
+func readSeed(d datadir.Dirs) (datadir.Restore, error) {
+	restore, err := d.ReadSeed()
+	if errors.Is(err, datadir.ErrDamagedSeed) {
+		err = fmt.Errorf("%w: %s: %w; repeat the restore, and replace the folder again; to start without the restore, run `%s`",
+			ErrMemberFolder, shellPath(d.Folder()), err, cancelSeed(d))
+	}
+	return restore, err
+}
+
+// cancelSeed returns the command that keeps the present data in spite of a moved folder.
+func cancelSeed(d datadir.Dirs) string {
+	return "rm -f " + shellPath(d.Record()) + " && rm " + shellPath(d.Marker())
+}
+
 // dirArguments names a member's directories on the command line of holdfast recover.
 func dirArguments(dataDir, walDir string) string {
 	if walDir == dataDir {
@@ -182,6 +197,12 @@ func (d DataDirs) FolderNotice() (string, error) {
 			return fmt.Sprintf("the next start imports %s, which etcdutl restored, and sets any other data aside", shellPath(f.Database())), nil
 		}
 		return etcdNotice(f, why), nil
+	case state == datadir.MovedIn:
+		if _, err := readSeed(f); err != nil {
+			return "the next start will be refused: " + err.Error(), nil
+		}
+		return fmt.Sprintf("the next start imports %s, and sets any other data aside; to start without that restore, run `%s`",
+			shellPath(f.Seed()), cancelSeed(f)), nil
 	case state == datadir.EtcdBeside:
 		return etcdNotice(f, errEtcdBeside), nil
 	}

@@ -10,9 +10,11 @@ import (
 	"github.com/holdfast-db/holdfast/server"
 )
 
-// newImport takes the flags of "etcdutl snapshot restore".
-func newImport() *cobra.Command {
-	var f snapshotFlags
+func newImport() *cobra.Command { return newImportWith(server.ImportOptions{}) }
+
+// newImportWith takes the flags of "etcdutl snapshot restore", which complete the options.
+func newImportWith(options server.ImportOptions) *cobra.Command {
+	f := snapshotFlags{options: options}
 	var markCompacted, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "import FILE [flags of serve]",

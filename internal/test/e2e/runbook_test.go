@@ -88,6 +88,28 @@ func TestStartAfterEtcdutlRestore(t *testing.T) {
 	}
 }
 
+// The usual script restores elsewhere, and moves only the member folder. A cluster may mix that with whole directories.
+func TestSnapshotRestoreThenMoveMemberFolder(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	source := startBinary(t, serverBinary, 1).Endpoints()[0]
+	from := richHistory(t, connect(t, source))
+	file, want := save(t, source), fingerprint(t, source, from)
+	cluster := prepared(t, serverBinary, 2, func(_ *proc.Member, flags []string) {
+		tool(t, serverBinary, append([]string{"snapshot", "restore", file}, flags...)...)
+	})
+	dir := cluster.Members[0].DataDir
+	check(t, os.Rename(dir, dir+".restored"))
+	check(t, os.Mkdir(dir, 0o700))
+	check(t, os.Rename(filepath.Join(dir+".restored", "member"), filepath.Join(dir, "member")))
+	cluster.StartAllForTest(t)
+	for _, endpoint := range cluster.Endpoints() {
+		if got := fingerprint(t, endpoint, from); got != want {
+			t.Errorf("restored:\n%s\nsource:\n%s", got, want)
+		}
+	}
+}
+
 // A start on a directory that etcd has used is refused, and the printed command migrates the data.
 func TestPrintedCommandMigratesEtcd(t *testing.T) {
 	t.Parallel()

@@ -36,7 +36,7 @@ func (d Dirs) Reset() (old []string, err error) {
 	return old, recovery.DropNote(d.FS, d.Record())
 }
 
-// Import installs etcd's database in state EtcdOnly, and returns where any old data is. prepare
+// Import installs the folder's database in state EtcdOnly or MovedIn, and returns where any old data is. prepare
 // builds the new data in recovery.Prepared. The caller holds the lock.
 //
 // The record announces the new WAL before that WAL is installed. After a crash the WAL's
@@ -56,12 +56,17 @@ func (d Dirs) Import(prepare func() error) (old []string, err error) {
 
 func (d Dirs) announceImport() error {
 	m, loadErr := d.load()
-	imported, readErr := fingerprintOf(d.Database())
+	next := m.marker
+	var readErr error
+	if !m.movedIn() {
+		next = folder{ID: newID()}
+		next.Imported, readErr = fingerprintOf(d.Database())
+	}
 	id, walErr := wal.Identify(d.FS, recovery.Prepared(d.WAL))
 	if err := errors.Join(loadErr, readErr, walErr); err != nil {
 		return err
 	}
-	m.record.Importing = &record{folder: folder{ID: newID(), Imported: imported}, Incarnation: id.Incarnation}
+	m.record.Importing = &record{folder: next, Incarnation: id.Incarnation}
 	return recovery.SaveNote(d.FS, d.Record(), m.record)
 }
 

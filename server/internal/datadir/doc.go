@@ -1,6 +1,6 @@
 // Package datadir gives the folder "member" in a data directory the meaning that it has for etcd's
 // operators: the folder exists if the member has data, its removal resets the member, and a folder
-// that `etcdutl snapshot restore` has created is imported.
+// that `etcdutl snapshot restore` or `holdfast snapshot restore` has created is imported.
 //
 // The WAL and the snapshots stay outside the folder, where released versions read them. Two small
 // files tie the folder to the data:
@@ -13,5 +13,5 @@
 //
 // examine.go decides what a start must do, marks.go writes both files, change.go performs resets
 // and imports, volume.go detects a folder on its own volume, and etcd.go and etcd_wal.go read etcd's
-// files.
+// files. movable.go covers the folder of `holdfast snapshot restore`.
 package datadir

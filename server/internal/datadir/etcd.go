@@ -78,11 +78,13 @@ func etcdSegments(dir string) (paths []string) {
 	return paths
 }
 
-// Restore is the member that `etcdutl snapshot restore` has described. As in etcd, this identity
-// overrides the --initial flags.
+// Restore is the member that `snapshot restore` has described. As in etcd, this identity
+// overrides the --initial flags. A seed stores the fields under their names.
 type Restore struct {
 	Member, Cluster uint64
 	Initial         raft.Configuration
+	// Raise is the --bump-revision that the database doesn't include yet.
+	Raise uint64
 }
 
 // Unimportable says why etcd's files are not the untouched result of a restore.

@@ -22,6 +22,8 @@ const (
 	Removed
 	// EtcdOnly: the folder holds etcd's files, and there is no data or its folder was removed.
 	EtcdOnly
+	// MovedIn: `holdfast snapshot restore` made the folder elsewhere, so the start imports its seed.
+	MovedIn
 
 	// The remaining states prevent a start.
 
@@ -62,6 +64,8 @@ func (d Dirs) Examine() (State, error) {
 		return EtcdOnly, nil
 	case etcd:
 		return EtcdBeside, nil
+	case m.movedIn():
+		return MovedIn, nil
 	case removed && usedSince:
 		return RemovedEarlier, nil
 	case removed:
@@ -74,14 +78,14 @@ func (d Dirs) Examine() (State, error) {
 	return Plain, nil
 }
 
-// ChangeDue reports whether the state is Removed or EtcdOnly. Unlike Examine, ChangeDue does not
+// ChangeDue reports whether the state is Removed, EtcdOnly or MovedIn. Unlike Examine, ChangeDue does not
 // read an imported database.
 func (d Dirs) ChangeDue() bool {
-	if m, err := d.load(); err != nil || m.marker.ID != 0 || m.record.ID == 0 && d.used() {
+	if m, err := d.load(); err != nil || !m.movedIn() && (m.marker.ID != 0 || m.record.ID == 0 && d.used()) {
 		return false
 	}
 	state, _ := d.Examine() // Plain after an error
-	return state == Removed || state == EtcdOnly
+	return state == Removed || state == EtcdOnly || state == MovedIn
 }
 
 // hasUnknownEtcdFiles reports whether the folder holds etcd's data, other than what was imported.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"math/rand/v2"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -46,6 +47,7 @@ type folder struct {
 type marker struct {
 	About string `json:"about"`
 	folder
+	Seed *seed `json:"seed,omitempty"`
 }
 
 const about = "Holdfast keeps its data in the parent directory. Removing this folder or this file resets the member."
@@ -66,6 +68,7 @@ type record struct {
 // marks is the content of both files and of the superblock. A missing part is zero.
 type marks struct {
 	marker      folder
+	seed        *seed // nil unless its database exists too
 	record      record
 	incarnation raft.Incarnation
 	boot        uint64
@@ -96,6 +99,9 @@ func (d Dirs) load() (m marks, err error) {
 		return m, err
 	case found:
 		m.marker = stored.folder
+		if stored.Seed != nil && d.HasSeed() {
+			m.seed = stored.Seed
+		}
 	case m.unfinished && m.record.Imported.sameFile(d.Database()):
 		m.marker = m.record.folder
 	}
@@ -104,7 +110,7 @@ func (d Dirs) load() (m marks, err error) {
 
 func newID() uint64 { return rand.Uint64() | 1 }
 
-// Mark ties the member folder to the present data, which cancels a pending reset. The caller holds
+// Mark ties the member folder to the present data, which cancels a pending reset or import. The caller holds
 // the WAL's lock. opens is the number of times that the caller is about to open the WAL.
 //
 // A folder with a database of etcd's that no start has imported belongs to etcd. Mark leaves such a
@@ -120,11 +126,14 @@ func (d Dirs) Mark(opens uint64) error {
 		}
 		return cmp.Or(err, recovery.DropNote(d.FS, d.Record()))
 	}
+	if m.seed != nil && !m.movedIn() {
+		_ = os.Remove(d.Seed()) // the data has the same content; a file that stays only takes space
+	}
 	next := folder{ID: cmp.Or(m.record.ID, m.marker.ID, newID()), Serial: max(m.record.Serial, m.marker.Serial) + 1, Imported: m.marker.Imported}
 	if err := d.FS.MkdirAll(d.Folder()); err != nil {
 		return err
 	}
-	if err := recovery.SaveNote(d.FS, d.Marker(), marker{about, next}); err != nil {
+	if err := recovery.SaveNote(d.FS, d.Marker(), marker{About: about, folder: next}); err != nil {
 		return err
 	}
 	return recovery.SaveNote(d.FS, d.Record(), record{folder: next, Incarnation: m.incarnation, Boot: m.boot + opens})
@@ -152,8 +161,9 @@ func (d Dirs) MarkedUnused() bool {
 }
 
 // Outdated reports whether there is a WAL that the record does not describe. Outdated is false
-// after a removal of the folder, which Mark would undo.
+// after a removal or replacement of the folder, which Mark would undo.
 func (d Dirs) Outdated() bool {
 	m, err := d.load()
-	return err == nil && m.incarnation != 0 && !m.removed() && (m.unfinished || m.record.Incarnation != m.incarnation || m.record.Boot != m.boot)
+	return err == nil && m.incarnation != 0 && !m.removed() && !m.movedIn() &&
+		(m.unfinished || m.record.Incarnation != m.incarnation || m.record.Boot != m.boot)
 }

@@ -29,6 +29,7 @@ type fileGuard struct {
 	files    map[string]os.FileInfo
 	changing map[string]int // names that the member is creating, renaming or removing
 	marker   string         // path of the file that watchMarker has added, or ""
+	seed     string         // path of the file whose appearance shows a restored folder, or ""
 	loss     error          // describes the lost file or directory; never cleared once set
 }
 
@@ -76,13 +77,17 @@ func (g *fileGuard) findLoss() error {
 	if _, err := os.Stat(g.marker); g.marker != "" && isGone(err) {
 		return fmt.Errorf("%s was removed", g.marker)
 	}
+	if _, err := os.Stat(g.seed); err == nil {
+		return fmt.Errorf("%s was replaced", filepath.Dir(g.seed))
+	}
 	return nil
 }
 
 // watchMarker makes the guard also check the marker file in the data directory's "member" folder (see package
 // datadir). Operators reset a member by deleting that folder. The next start then finds no marker and moves the data
 // aside, including every acknowledged write, so losing the marker amounts to losing the data. watchMarker does
-// nothing if a missing marker would not cause such a reset.
+// nothing if a missing marker would not cause such a reset. A folder from `holdfast snapshot restore` has a marker, but
+// also makes the next start move the data aside.
 func (g *fileGuard) watchMarker(d datadir.Dirs) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -91,6 +96,9 @@ func (g *fileGuard) watchMarker(d datadir.Dirs) {
 	}
 	if _, err := os.Stat(d.Record()); err == nil && !d.MarkedUnused() {
 		g.marker = d.Marker()
+	}
+	if !d.HasSeed() {
+		g.seed = d.Seed()
 	}
 }
 
