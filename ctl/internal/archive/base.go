@@ -23,9 +23,14 @@ var errBasePostponed = errors.New("the base doesn't fit")
 // published, so readers never see a segment without a base.
 func (r *recorder) restarting() bool { return r.previous != nil }
 
+// lacksBase reports whether the newest entries can't be restored until a base is complete.
+func (r *recorder) lacksBase() bool {
+	return r.stored.Index == 0 || r.restarting() || r.needsBase.Load()
+}
+
 // baseDue reports whether the next request should ask for a base.
 func (r *recorder) baseDue(now instant) bool {
-	if r.base != nil || now.running < r.baseNotBefore {
+	if r.base != nil || now.running < r.baseNotBefore || r.stopping && !r.lacksBase() {
 		return false
 	}
 	return r.needsBase.Load() || r.uptime(now)-r.lastBase.Uptime >= r.basePeriod().Milliseconds() ||
@@ -76,7 +81,7 @@ func (r *recorder) finishBase() error {
 	}
 	r.report(Info, "saved a base at revision %d to %s", h.From.Revision, base.path)
 	if repaired || !h.Continues {
-		_, _ = r.survey() // only updates the metrics; maintain reports a lasting error
+		_, _ = r.survey(0) // only updates the metrics; maintain reports a lasting error
 	}
 	return nil
 }
@@ -124,7 +129,7 @@ func (r *recorder) postponeBase(cause error, now instant) error {
 	if err := r.recoverFiles(); err != nil {
 		return err
 	}
-	a, err := r.survey()
+	a, err := r.survey(0)
 	if err == nil {
 		err = r.resume(a)
 	}

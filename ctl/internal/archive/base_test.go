@@ -33,7 +33,10 @@ func TestFirstBaseOutlastsTheWAL(t *testing.T) {
 func TestFirstBaseIsFinishedDespiteAGap(t *testing.T) {
 	withVirtualTime(t, func(g *rig) {
 		g.fill(50, 1000)
-		f := g.followFor(10*time.Second, g.busyMember(1))
+		f, err := g.tryFollowFor(10*time.Second, g.busyMember(1))
+		if err == nil {
+			g.Error("the follower stopped within a gap, without an error")
+		}
 		if g.wantSpans("53-53"); f.Lag() < 10*time.Second || must(g.open().Verify()).Bases != 1 {
 			g.Errorf("the lag is %v", f.Lag())
 		}

@@ -22,7 +22,8 @@ type Archive struct {
 	// SkipHashes disables the comparison with the recorded state hashes.
 	SkipHashes bool
 
-	fs vfs.FS
+	fs     vfs.FS
+	denied error // set if this user may not read a file
 }
 
 // History is the part of an archive that comes from one log.
@@ -54,6 +55,7 @@ type file struct {
 	size    int64
 	err     error // the damage, if any is known
 	checked bool  // all checksums have been verified
+	fold    *fold // nil for a real file; see fold.go
 }
 
 func (f *file) name() string { return f.ID.name(f.ext) }
@@ -62,7 +64,7 @@ func (f *file) isBase() bool { return f.ext == baseExt }
 // ErrEmpty means that a directory has no file of an archive.
 var ErrEmpty = errors.New("no archive")
 
-// Open reads the headers of an archive's files.
+// Open reads the headers of an archive's files, except for most segments before the newest base.
 func Open(fs vfs.FS, dir string) (*Archive, error) {
 	a, err := scan(fs, dir)
 	if errors.Is(err, vfs.ErrNotExist) || err == nil && len(a.Histories) == 0 {
@@ -77,7 +79,14 @@ const scanAttempts = 10
 // scan is like Open, but accepts an empty directory.
 func scan(disk vfs.FS, dir string) (*Archive, error) {
 	a := &Archive{Dir: dir, fs: disk}
-	known := map[string]*file{}
+	known := map[fileName]*file{}
+	read := func(name fileName) *file {
+		if known[name] == nil {
+			known[name] = a.readHeader(name)
+		}
+		return known[name]
+	}
+	var files []*file
 	var names []string
 	for range scanAttempts {
 		listed, err := disk.List(dir)
@@ -88,24 +97,37 @@ func scan(disk vfs.FS, dir string) (*Archive, error) {
 			break
 		}
 		names = listed
-		for _, name := range names {
-			if id, ext, ok := parseName(name); ok && known[name] == nil {
-				if known[name] = a.describe(id, ext, false); errors.Is(known[name].err, fs.ErrPermission) {
-					return nil, fmt.Errorf("%w: run the command as the archive's owner", known[name].err)
-				}
-			}
+		files = foldSeries(names, read)
+		if a.denied != nil {
+			return nil, a.denied
 		}
 	}
-	for _, name := range names {
-		if f := known[name]; f != nil {
-			a.add(f)
-		}
+	a.arrange(files)
+	if !a.isRegular() {
+		return a, a.ReadHeaders()
+	}
+	return a, nil
+}
+
+// readHeader describes a listed file. A lack of permission is no damage, and is recorded separately.
+func (a *Archive) readHeader(name fileName) *file {
+	f := a.describe(name.id, name.ext, false)
+	if a.denied == nil && errors.Is(f.err, fs.ErrPermission) {
+		a.denied = fmt.Errorf("%w: run the command as the archive's owner", f.err)
+	}
+	return f
+}
+
+// arrange divides the files into histories, branches and spans.
+func (a *Archive) arrange(files []*file) {
+	a.Histories = nil
+	for _, f := range files {
+		a.add(f)
 	}
 	for _, h := range a.Histories {
 		a.findBranches(h)
 	}
 	a.findSpans()
-	return a, nil
 }
 
 // open opens a file. If the follower has finished a journal meanwhile, open returns the resulting segment.
@@ -120,8 +142,16 @@ func (a *Archive) open(id fileID, ext string) (*blockFile, header, error) {
 	return in, h, err
 }
 
-// eachBatch calls visit for the batches of a segment or journal, without replay.
+// eachBatch calls visit for the batches of a segment, journal or fold, without replay.
 func (a *Archive) eachBatch(f *file, visit func(*batch) error) error {
+	if f.fold != nil {
+		for _, segment := range a.segmentsOf(f) {
+			if err := a.eachBatch(segment, visit); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	a.progress(f, f.From.Revision)
 	in, h, err := a.open(f.ID, f.ext)
 	if err != nil {
@@ -325,7 +355,7 @@ func (h *History) revisionMax() int64 {
 	return slices.MaxFunc(h.files, func(a, b *file) int { return cmp.Compare(a.To.Revision, b.To.Revision) }).To.Revision
 }
 
-// Size returns the number of bases in the span, and the size of all its files.
+// Size returns the number of bases in the span, and the size of all its files. It requires Archive.ReadHeaders.
 func (s *Span) Size() (bases int, bytes int64) {
 	for _, f := range s.files {
 		if bytes += f.size; f.isBase() {
@@ -395,6 +425,9 @@ var ErrDamaged = errors.New("the archive is damaged")
 // Err returns an error if any file is known to be damaged, or to need a later release. After damage, it verifies the
 // checksums of all files, so that the error can list the points that remain restorable.
 func (a *Archive) Err() error {
+	if a.denied != nil {
+		return a.denied
+	}
 	if len(a.Damage()) == 0 {
 		if newer := a.newerFiles(); len(newer) > 0 {
 			return fmt.Errorf("%s: run the command with the release of the follower and the members.%s", newer[0], a.restorable())

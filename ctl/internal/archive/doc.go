@@ -7,9 +7,11 @@
 //
 //	format.go, blocks.go, segment.go   the files
 //	follow.go, recorder.go, journal.go the follower: choosing a member, and storing its responses
+//	stop.go                            fetching the last writes when the follower stops
 //	base.go                            storing a base while entries arrive
 //	retention.go                       checking the directory, and deleting old files
 //	catalog.go, target.go              the spans, and the span that has a requested point
+//	fold.go                            skipping the headers of old segments
 //	branch.go                          copies with files from before and after a revert of the follower's disk
 //	replay.go, restore.go, audit.go    replay, for a state or for a list of changes
 package archive

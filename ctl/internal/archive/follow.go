@@ -24,8 +24,6 @@ const (
 	complainEvery = 30 * time.Second
 	// maintainEvery is the longest time between two checks for expired and missing files.
 	maintainEvery = 10 * time.Minute
-	// stopGrace bounds the last request of a follower that is stopping.
-	stopGrace = time.Second
 )
 
 // RefusedError is an error of a member that a retry won't fix.
@@ -53,7 +51,9 @@ type Follower struct {
 	current  atomic.Int64 // the time since started at which the archive last had every acknowledged write
 	revision atomic.Int64
 	followed atomic.Int64 // instant.running; it stands still during an outage, so that no file expires
+	outage   atomic.Bool  // no member has continued the archive since a round failed
 
+	backlog    backlog
 	refusals   map[string]refusal // by endpoint; empty while a member responds
 	heard      time.Time          // when the stream was opened, or last had a response
 	complained time.Time          // zero while a member responds
@@ -120,20 +120,34 @@ func (f *Follower) now() instant {
 	return instant{TimeOf(time.Now()), time.Duration(f.followed.Load())}
 }
 
-// Run follows the cluster until ctx is canceled, the disk fails, or every endpoint returns a RefusedError.
+// Run follows the cluster until ctx is canceled, the disk fails, or every endpoint returns a RefusedError. After the
+// cancellation, Run fetches the writes that were acknowledged until then; see stop.go.
 func (f *Follower) Run(ctx context.Context, endpoints []string, dial Dial) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var maintenance sync.WaitGroup
 	defer maintenance.Wait()
 	defer cancel()
 	maintenance.Go(func() { f.maintain(ctx) })
-	for ; ctx.Err() == nil; sleep(ctx, pollEvery) {
-		if err := f.round(ctx, endpoints, dial); err != nil {
+	streams, closeStreams := context.WithCancel(context.WithoutCancel(ctx))
+	defer closeStreams()
+	defer context.AfterFunc(ctx, func() { f.limitStop(streams, closeStreams) })()
+	for ; !f.backlog.drained && streams.Err() == nil; sleep(ctx, pollEvery) {
+		stopping := ctx.Err() != nil
+		before := f.recorder.stored.Index
+		if err := f.round(ctx, endpoints, dialer{streams, dial}); err != nil {
 			return err
 		}
+		if stopping && f.recorder.stored.Index == before {
+			break
+		}
 	}
-	f.recorder.report(Info, "stopped at revision %d", f.Revision())
-	return nil
+	return f.reportStop()
+}
+
+// dialer opens streams with a context that outlasts the request to stop.
+type dialer struct {
+	streams context.Context
+	open    Dial
 }
 
 func sleep(ctx context.Context, d time.Duration) {
@@ -155,7 +169,7 @@ func (f *Follower) maintain(ctx context.Context) {
 
 // round follows each endpoint in turn, for as long as the endpoint continues the archive. If no endpoint does, round
 // begins a new span, preferably in the same history. An error is fatal.
-func (f *Follower) round(ctx context.Context, endpoints []string, dial Dial) error {
+func (f *Follower) round(ctx context.Context, endpoints []string, dial dialer) error {
 	var problems []error
 	var gap, foreign string
 	var refused, responded int
@@ -179,6 +193,10 @@ func (f *Follower) round(ctx context.Context, endpoints []string, dial Dial) err
 	if f.current.Load() != before {
 		return nil // an endpoint was followed, so the results of the earlier endpoints are out of date
 	}
+	if ctx.Err() != nil && gap == "" {
+		return nil // a follower that is stopping begins no other history
+	}
+	f.outage.Store(true)
 	if refused == len(endpoints) {
 		return errors.Join(problems...)
 	}
@@ -192,7 +210,7 @@ func (f *Follower) round(ctx context.Context, endpoints []string, dial Dial) err
 		}
 		problems = []error{fmt.Errorf("%s: %w", cmp.Or(gap, foreign), err)}
 	}
-	if f.current.Load() == before && time.Since(f.complained) >= complainEvery {
+	if ctx.Err() == nil && f.current.Load() == before && time.Since(f.complained) >= complainEvery {
 		f.complained = time.Now()
 		f.recorder.report(Problem, "no member can be followed, and the archive is %v behind; retrying. %s",
 			f.Lag().Round(time.Second), strings.ReplaceAll(errors.Join(problems...).Error(), "\n", "; "))
@@ -202,7 +220,7 @@ func (f *Follower) round(ctx context.Context, endpoints []string, dial Dial) err
 
 // followUnlessRefused is like follow, but repeats a recent refusal without connecting. A refusal that ends a working
 // stream is not repeated, because a new login may succeed.
-func (f *Follower) followUnlessRefused(ctx context.Context, endpoint string, dial Dial) error {
+func (f *Follower) followUnlessRefused(ctx context.Context, endpoint string, dial dialer) error {
 	if last, ok := f.refusals[endpoint]; ok && time.Since(last.at) < refusalPause {
 		return last.err
 	}
@@ -215,19 +233,17 @@ func (f *Follower) followUnlessRefused(ctx context.Context, endpoint string, dia
 }
 
 // follow stores one member's responses until the stream fails. If restart is set, the first response may begin a new
-// span. follow returns nil only after ctx is canceled.
-func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, restart bool) error {
-	streamCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+// span. follow returns nil only after ctx is canceled, when the backlog is stored or the time for the stop has run out.
+func (f *Follower) follow(ctx context.Context, endpoint string, dial dialer, restart bool) error {
+	streamCtx, cancel := context.WithCancel(dial.streams)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, cancel) })()
-	source, err := dial(streamCtx, endpoint)
+	source, err := dial.open(streamCtx, endpoint)
 	if err == nil {
 		defer source.Close()
 	}
 	var responses int64
 	f.heard = time.Now()
-	for stopping := false; err == nil && !stopping; {
-		stopping = ctx.Err() != nil // one more request fetches the writes before the signal
+	for err == nil && ctx.Err() == nil {
 		var wait time.Duration
 		if wait, err = f.poll(streamCtx, source, restart && responses == 0); err != nil {
 			break
@@ -239,13 +255,16 @@ func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, resta
 		}
 		sleep(ctx, wait)
 	}
+	if err == nil {
+		err = f.drain(streamCtx, source, restart && responses == 0)
+	}
 	if errors.Is(err, ErrWrite) {
 		return err
 	}
-	if err := f.recorder.pause(); err != nil || ctx.Err() != nil {
+	if err := f.recorder.pause(); err != nil || streamCtx.Err() != nil {
 		return writeError(err)
 	}
-	if responses > 0 && err != errBasePostponed {
+	if responses > 0 && ctx.Err() == nil && err != errBasePostponed {
 		f.recorder.report(Problem, "lost %s at revision %d: %v", endpoint, f.Revision(), err)
 	}
 	return err
@@ -261,6 +280,7 @@ func (f *Follower) poll(ctx context.Context, source feed.Source, restart bool) (
 	case err != nil:
 		return 0, err
 	case response.Relation == feed.Gap && !response.BaseBegins && !r.restarting(): // a first base is finished even so
+		f.backlog.behind = true
 		return 0, errGap
 	case response.Relation == feed.Foreign && !response.BaseBegins:
 		return 0, errForeign
@@ -268,13 +288,15 @@ func (f *Follower) poll(ctx context.Context, source feed.Source, restart bool) (
 	received := time.Now()
 	f.followed.Add(int64(received.Sub(f.heard)))
 	f.heard = received
+	f.outage.Store(false)
 	if err := r.record(&response, sent, f.now()); err == errBasePostponed {
 		return 0, err
 	} else if err != nil {
 		return 0, writeError(err)
 	}
 	f.revision.Store(r.durable().Revision)
-	if response.Current && response.End.Index == r.stored.Index && !r.restarting() && !r.needsBase.Load() {
+	f.backlog.behind = !response.Current || response.End.Index != r.stored.Index || r.lacksBase()
+	if !f.backlog.behind {
 		f.current.Store(int64(began.Sub(f.started)))
 	}
 	if !response.Current || r.base != nil {

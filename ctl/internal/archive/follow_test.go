@@ -89,6 +89,12 @@ func withVirtualTime(t *testing.T, test func(g *rig)) {
 // followFor runs a follower for a virtual duration. Of its two endpoints, one is always down.
 func (g *rig) followFor(d time.Duration, member sourceFunc) *Follower {
 	g.Helper()
+	f, err := g.tryFollowFor(d, member)
+	g.ok(err)
+	return f
+}
+
+func (g *rig) tryFollowFor(d time.Duration, member sourceFunc) (*Follower, error) {
 	var reporting sync.Mutex
 	options := g.options
 	options.Report = func(level Level, message string) {
@@ -100,13 +106,12 @@ func (g *rig) followFor(d time.Duration, member sourceFunc) *Follower {
 	defer f.Close()
 	ctx, cancel := context.WithTimeout(g.Context(), d)
 	defer cancel()
-	g.ok(f.Run(ctx, []string{"up", "down"}, func(_ context.Context, endpoint string) (feed.Source, error) {
+	return f, f.Run(ctx, []string{"up", "down"}, func(_ context.Context, endpoint string) (feed.Source, error) {
 		if g.base = nil; endpoint == "down" {
 			return nil, errors.New("down")
 		}
 		return member, nil
-	}))
-	return f
+	})
 }
 
 func TestRefusedLoginIsRetriedAfterAPause(t *testing.T) {

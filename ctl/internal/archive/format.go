@@ -2,8 +2,8 @@ package archive
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/member/feed"
@@ -42,19 +42,25 @@ func (id fileID) name(ext string) string {
 
 func (id fileID) history() string { return fmt.Sprintf("%08x", id.History) }
 
-var namePattern = regexp.MustCompile(`^(\d{12})-([0-9a-f]{8})(\.base|\.log|\.open)$`)
-
 // IsFileName reports whether name is that of a base, a segment or a journal.
-func IsFileName(name string) bool { return namePattern.MatchString(name) }
+func IsFileName(name string) bool {
+	_, _, ok := parseName(name)
+	return ok
+}
 
+// parseName is the inverse of fileID.name. It runs for every file of an archive, and so uses no regular expression.
 func parseName(name string) (id fileID, ext string, ok bool) {
-	parts := namePattern.FindStringSubmatch(name)
-	if parts == nil {
+	const numberEnd, historyEnd = 12, 21
+	if len(name) < historyEnd || name[numberEnd] != '-' || name != strings.ToLower(name) {
 		return id, "", false
 	}
-	number, _ := strconv.ParseUint(parts[1], 10, 64) // the pattern admits only valid numbers
-	history, _ := strconv.ParseUint(parts[2], 16, 32)
-	return fileID{number, uint32(history)}, parts[3], true
+	number, numberErr := strconv.ParseUint(name[:numberEnd], 10, 64)
+	history, historyErr := strconv.ParseUint(name[numberEnd+1:historyEnd], 16, 32)
+	ext = name[historyEnd:]
+	if numberErr != nil || historyErr != nil || ext != baseExt && ext != segmentExt && ext != journalExt {
+		return id, "", false
+	}
+	return fileID{number, uint32(history)}, ext, true
 }
 
 // Time is a reading of the follower's clock, in milliseconds since 1970.

@@ -74,6 +74,7 @@ type recorder struct {
 	previous    *tail // the tail of the published files while restarting, and otherwise nil
 	outrun      bool  // while restarting: the member has discarded the next entry, so only the base is fetched
 	clockBehind bool
+	stopping    bool // no periodic base begins
 
 	journal       *blockFile // nil between segments
 	journalHeader header
@@ -89,6 +90,7 @@ type recorder struct {
 	lastBreak     atomic.Int64  // the Time at which the last span began, unless that span is the first
 
 	surveying sync.Mutex   // keeps an older survey from overwriting the results of a newer survey
+	surveyed  uint64       // the file number after which the next survey checks folds
 	oldest    atomic.Int64 // the oldest restorable Time, or 0
 	damaged   atomic.Int64 // the number of missing or truncated files
 }
@@ -126,7 +128,7 @@ func openRecorder(o Options, now Time) (r *recorder, err error) {
 
 // load continues the uptime and the newest history of the earlier followers.
 func (r *recorder) load() error {
-	a, err := r.survey()
+	a, err := r.survey(0)
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (a *Archive) foundDamage(f *file, usable Mark, err error) error {
 		err = fmt.Errorf("%w (state format %d; this release reads format %d): %w", errVersion, format, state.Format, err)
 	}
 	f.To, f.err = usable, err
-	a.findSpans()
+	a.unfold()
 	return errFoundDamage
 }
 
@@ -103,13 +103,27 @@ func (r *replayer) run(files []*file) error {
 		if f.isBase() || f.From == f.To {
 			continue
 		}
-		verified, err := r.applySegment(f)
-		if err != nil {
-			return r.foundDamage(f, verified, err)
+		if err := r.applyFile(f); err != nil {
+			return err
 		}
 		if r.at != f.To {
 			break
 		}
+	}
+	return nil
+}
+
+// applyFile applies a segment or a fold. Its only error is errFoundDamage.
+func (r *replayer) applyFile(f *file) error {
+	if f.fold != nil {
+		if !r.checkFold(f) {
+			return errFoundDamage
+		}
+		return r.run(r.segmentsOf(f))
+	}
+	verified, err := r.applySegment(f)
+	if err != nil {
+		return r.foundDamage(f, verified, err)
 	}
 	return nil
 }

@@ -11,13 +11,24 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// survey scans the directory, and updates the metrics that describe its files. It may run concurrently with record.
-func (r *recorder) survey() (*Archive, error) {
+// surveyHeaders is the number of old segments that one periodic check opens: those of about 16 days.
+const surveyHeaders = 4608
+
+// survey scans the directory, and updates the metrics that describe its files. Successive calls take turns through the
+// folds, each reading about the given number of headers. It may run concurrently with record.
+func (r *recorder) survey(headers int) (*Archive, error) {
 	r.surveying.Lock()
 	defer r.surveying.Unlock()
 	a, err := scan(r.FS, r.Dir)
 	if err != nil {
 		return nil, err
+	}
+	if r.damaged.Load() > 0 { // the damage may be in any fold
+		a.unfold()
+	}
+	r.surveyed = a.checkFolds(r.surveyed, headers)
+	if a.denied != nil {
+		return nil, a.denied
 	}
 	oldest, _ := a.Period(Filter{})
 	r.oldest.Store(int64(oldest))
@@ -57,7 +68,7 @@ func durationText(d time.Duration) string {
 // maintain checks that the end of the archive is restorable, and deletes expired files. If scrub is set, it verifies
 // the checksums of the files that the end depends on. It may run concurrently with record.
 func (r *recorder) maintain(now instant, scrub bool) error {
-	a, err := r.survey()
+	a, err := r.survey(surveyHeaders)
 	if err != nil || len(a.Histories) == 0 {
 		return err
 	}
@@ -93,7 +104,7 @@ func (r *recorder) expired(a *Archive, h *History, now instant) []*file {
 	for i, f := range slices.Backward(h.files) {
 		age := min(int64(now.wall-f.From.Received), r.uptime(now)-f.From.Uptime)
 		if i > 0 && f.isBase() && age > r.KeepFor.Milliseconds() && a.check(f) {
-			return h.listed[:slices.Index(h.listed, f)]
+			return a.unfolded(h.listed[:slices.Index(h.listed, f)])
 		}
 	}
 	return nil
@@ -117,6 +128,6 @@ func (r *recorder) remove(files []*file) error {
 		}
 	}
 	r.report(Info, "deleted the expired files of history %s before revision %d", files[0].ID.history(), last(files).To.Revision)
-	_, err := r.survey()
+	_, err := r.survey(0)
 	return err
 }

@@ -11,6 +11,9 @@ type Verified struct {
 
 // Verify loads each base, replays the entries up to the next base, and compares the state with every recorded hash.
 func (a *Archive) Verify() (v Verified, err error) {
+	if err := a.ReadHeaders(); err != nil {
+		return v, err
+	}
 	replayed := map[[2]*file]bool{} // by first and last file, because branches share files
 	for _, h := range a.withBranches() {
 		// Newest first: the segments after a damaged base are then replayed from the base before it.

@@ -22,6 +22,9 @@ restored. The command detects missing and truncated files; "archive verify" read
 		Example: `  holdfast archive list /var/backups/archive`,
 		Args:    cli.ExactArgs(1),
 	}, func(a *archiveflag.Reader, out *cli.Printer, _ []string) error {
+		if err := a.ReadHeaders(); err != nil {
+			return err
+		}
 		err := a.Finish(a.Err())
 		listing := listingOf(a.Archive)
 		return errors.Join(err, out.Print(listing, "%s", listing.table()))

@@ -28,7 +28,9 @@ snapshot, and then every committed change within a second. "holdfast restore DIR
 revision or time, and "holdfast archive" inspects the archive. List all members in --endpoints.
 The user needs the root role, and reading the archive equals root access to the cluster.
 The follower retries while no member is reachable. It exits with 74 if it can't write to DIR,
-and with 1 if every member refuses its user or doesn't support continuous backup.`
+and with 1 if every member refuses its user or doesn't support continuous backup.
+After a stop signal, it fetches the writes up to the signal, for at most 8 seconds. If it
+can't, it names the missing changes, and exits with 1 if it knows that such changes exist.`
 
 // followFlags are the flags of "backup --follow".
 type followFlags struct {
