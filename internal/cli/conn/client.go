@@ -182,7 +182,9 @@ func (f *Flags) Config(ctx context.Context) (clientv3.Config, error) {
 	if len(f.Members()) == 0 {
 		return clientv3.Config{}, cli.ExitWith(cli.ExitUsage, errors.New("--endpoints is empty"))
 	}
-	user, password, err := f.login.resolve()
+	user, password, err := f.login.resolve(func(name, password string) error {
+		return f.tryLogin(ctx, f.clientConfig(secure, "", ""), name, password)
+	})
 	if err == nil && f.earlier > 0 {
 		f.dropOtherClusters(ctx, f.clientConfig(secure, user, password))
 	}

@@ -34,8 +34,8 @@ func (f *LoginFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.token, "auth-jwt-token", "", "token to log in with instead of a password ($HOLDFAST_AUTH_JWT_TOKEN)")
 }
 
-// resolve returns the name and password to log in with, "" for none.
-func (f *LoginFlags) resolve() (name, password string, err error) {
+// resolve returns the name and password to log in with, "" for none. try checks a line that may be the password.
+func (f *LoginFlags) resolve(try func(name, password string) error) (name, password string, err error) {
 	if f.token == "" && f.user == "" && f.password == "" {
 		f.token = FromEnv("AUTH_JWT_TOKEN")
 	}
@@ -57,17 +57,26 @@ func (f *LoginFlags) resolve() (name, password string, err error) {
 	}
 	name, inText, _ := strings.Cut(text, ":")
 	if password = cmp.Or(f.password, inText, preset); password == "" {
-		password, err = f.missingPassword(name)
+		password, err = f.missingPassword(name, try)
 	}
 	return name, password, err
 }
 
+// passwordBytesMax limits a password on standard input.
+const passwordBytesMax = 4096
+
 // missingPassword reads a line from a pipe or a file, as etcdctl does, or else asks on the terminal.
-func (f *LoginFlags) missingPassword(name string) (_ string, err error) {
-	const bytesMax = 4096
+func (f *LoginFlags) missingPassword(name string, try func(name, password string) error) (_ string, err error) {
 	if f.piped == "" && !f.inputReserved && !cli.IsTerminal(os.Stdin) {
 		notice := time.AfterFunc(time.Second, func() { fmt.Fprintf(os.Stderr, "Waiting for the password of %s on standard input\n", name) })
-		f.piped, err = ReadPassword(os.Stdin, bytesMax)
+		if inputMayBelongToCaller() {
+			f.piped, err = passwordInSharedInput(os.Stdin, func(password string) error {
+				notice.Stop()
+				return try(name, password)
+			})
+		} else {
+			f.piped, err = ReadPassword(os.Stdin, passwordBytesMax)
+		}
 		notice.Stop()
 	}
 	if f.piped != "" || err != nil {
@@ -92,13 +101,17 @@ func ReadPassword(r io.Reader, bytesMax int) (string, error) {
 	return strings.TrimSuffix(string(line), "\r"), nil
 }
 
-// askPassword asks on the terminal, since standard input may be the value to put.
-func askPassword(name string) (string, error) {
+func openTerminal() (*os.File, error) {
 	device := "/dev/tty"
 	if runtime.GOOS == "windows" {
 		device = "CONIN$"
 	}
-	terminal, err := os.OpenFile(device, os.O_RDWR, 0)
+	return os.OpenFile(device, os.O_RDWR, 0)
+}
+
+// askPassword asks on the terminal, since standard input may be the value to put.
+func askPassword(name string) (string, error) {
+	terminal, err := openTerminal()
 	if err != nil {
 		return "", cli.ExitWith(cli.ExitUsage, fmt.Errorf("user %s needs a password, but there is no terminal to prompt on: pass --user %s:PASSWORD or set $HOLDFAST_PASSWORD", name, name))
 	}

@@ -33,14 +33,14 @@ func TestWhoLogsIn(t *testing.T) {
 		for name, value := range c.env {
 			t.Setenv(name, value)
 		}
-		if name, password, err := c.flags.resolve(); name != c.name || password != c.password || err != nil {
+		if name, password, err := c.flags.resolve(nil); name != c.name || password != c.password || err != nil {
 			t.Errorf("%+v with %v: %q, %q, %v", c.flags, c.env, name, password, err)
 		}
 		for name := range c.env {
 			t.Setenv(name, "")
 		}
 	}
-	if _, _, err := (&LoginFlags{password: "b"}).resolve(); cli.ExitCode(err) != cli.ExitUsage {
+	if _, _, err := (&LoginFlags{password: "b"}).resolve(nil); cli.ExitCode(err) != cli.ExitUsage {
 		t.Errorf("a password without a user: %v", err)
 	}
 }
@@ -57,7 +57,7 @@ func TestPipedPasswordIsReadOnce(t *testing.T) {
 	os.Stdin = r
 	f := LoginFlags{user: "ann"}
 	for range 2 {
-		if _, password, err := f.resolve(); password != "two words" || err != nil {
+		if _, password, err := f.resolve(func(_, _ string) error { return nil }); password != "two words" || err != nil {
 			t.Fatalf("got %q and %v, want the first line", password, err)
 		}
 	}
