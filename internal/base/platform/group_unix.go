@@ -39,10 +39,15 @@ func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrup
 	j.group = cmd.Process.Pid
 	guard.cover(j.group)
 	_ = cmd.Process.Release() // reap waits for the process
+	children := j.group
+	if j.terminal >= 0 {
+		j.observeStops()
+		children = -j.group
+	}
 	reaped := make(chan struct{})
 	go func() {
 		defer close(reaped)
-		j.reap(j.group)
+		j.reap(children)
 	}()
 	select {
 	case <-reaped:
@@ -56,6 +61,14 @@ func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrup
 		err = fmt.Errorf("exit status %d", code)
 	}
 	return j.interrupted, err
+}
+
+// observeStops adds the sentinel to the group. A prompt stops the sentinel even if the command ignores the terminal's
+// signal, as "timeout --foreground" does while its child prompts.
+func (j *Job) observeStops() {
+	j.Signal(syscall.SIGSTOP) // a prompt must not stop the sentinel before its exec, for which this process waits
+	j.sentinel = startSentinel(j.group, awaitCtrlC)
+	j.Signal(syscall.SIGCONT) // an earlier prompt tries again
 }
 
 // stop returns when the command is reaped, and the group is empty or was killed.

@@ -28,10 +28,11 @@ type Job struct {
 	group       int
 	terminal    int       // file descriptor, or -1
 	lender      int       // the process group to which the terminal returns
-	sentinel    *sentinel // runs from the handover of the terminal to the command's exit
+	sentinel    *sentinel // runs until the command's exit, at the latest from the handover of the terminal
+	lent        bool      // the job has got the terminal
 	guard       *guard    // nil unless the job is nested in another job
 	exited      bool      // the command was reaped
-	interrupted bool      // SIGINT killed the sentinel
+	interrupted bool      // SIGINT killed the sentinel after the handover
 }
 
 // JobSignals are the signals to pass to a job, besides those that end a command gracefully.
@@ -80,17 +81,19 @@ func StartJob(cmd *exec.Cmd) (*Job, error) {
 	j.group = cmd.Process.Pid
 	j.guard.cover(j.group)
 	if cmd.SysProcAttr.Foreground {
+		j.lent = true
 		j.sentinel = startSentinel(j.group, awaitCtrlC)
 	}
 	go j.reap(-1)
 	return j, nil
 }
 
-// reap waits for a child to exit. For -1, it waits for the command and for adopted orphans, until no child remains.
-func (j *Job) reap(child int) {
+// reap handles the children that wait4(2) selects, until the command exits. For -1, it also waits for adopted orphans,
+// until no child remains.
+func (j *Job) reap(children int) {
 	for {
 		var state syscall.WaitStatus
-		switch pid, err := syscall.Wait4(child, &state, syscall.WUNTRACED, nil); {
+		switch pid, err := syscall.Wait4(children, &state, syscall.WUNTRACED, nil); {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil:
 			return
@@ -105,6 +108,9 @@ func (j *Job) reap(child int) {
 				j.sentinelExited(j.sentinel.stop())
 			}
 			j.Exited <- exitCode(state)
+			if children != -1 {
+				return
+			}
 		case j.sentinel != nil && pid == j.sentinel.pid:
 			j.sentinelExited(state)
 		}
@@ -113,7 +119,8 @@ func (j *Job) reap(child int) {
 
 func (j *Job) sentinelExited(state syscall.WaitStatus) {
 	j.sentinel.input.Close()
-	j.sentinel, j.interrupted = nil, j.interrupted || exitCode(state) == 128+int(syscall.SIGINT)
+	j.sentinel = nil
+	j.interrupted = j.interrupted || j.lent && exitCode(state) == 128+int(syscall.SIGINT)
 }
 
 // Interrupted reports whether the job got SIGINT after it was given the terminal, which then sends Ctrl-C to the job
@@ -138,6 +145,7 @@ func (j *Job) resume(cause syscall.Signal) {
 		return
 	case owner == syscall.Getpgrp(), isOuterGroup(owner):
 		j.lender = owner
+		j.lent = true
 		if j.sentinel == nil && !j.exited { // a later sentinel would keep the group from becoming empty
 			j.sentinel = startSentinel(j.group, awaitCtrlC)
 		}

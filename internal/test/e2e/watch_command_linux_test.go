@@ -83,6 +83,7 @@ func TestWatchCommandAtATerminal(t *testing.T) {
 		"read":        {"", "", "read a </dev/tty"},
 		"password":    {"", "", "{ stty -echo; read a; stty echo; } </dev/tty"},
 		"job control": {"set -m; ", "", "read a </dev/tty"},
+		"timeout":     {"", "timeout --foreground 1h ", "read a </dev/tty"},
 		"around lock": {"", `"$H" lock l -- `, "read a </dev/tty"},
 		"inside lock": {`"$H" lock l -- `, "", "read a </dev/tty"},
 	} {
