@@ -45,6 +45,7 @@ PROCEDURES_ARGS ?=
 APPLICATIONS_ARGS ?=
 FAILURES_ARGS ?=
 BYSTANDERS_ARGS ?=
+SCRIPTS_ARGS ?=
 COVERAGE_ARGS ?=
 MIX        ?=
 LOCAL_ARGS ?=
@@ -64,7 +65,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
-.PHONY: test-commands test-simulator test-others test-applications test-failures
+.PHONY: test-commands test-simulator test-others test-applications test-failures test-scripts scripts
 .PHONY: test-packages lint lint-sources check test-grpc-go test-32-bit test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
 .PHONY: applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
@@ -122,6 +123,7 @@ test-full: test ## make test, then all other tests: the race detector, 200 seeds
 	$(MAKE) test-browser
 	$(MAKE) test-applications
 	$(MAKE) test-failures
+	$(MAKE) test-scripts
 
 test-quick: ## the part of make test that needs no server process
 	$(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN) $(RACE_CORE)
@@ -159,6 +161,10 @@ test-applications:
 test-failures:
 	@if [ "$$(git rev-parse --is-shallow-repository)" = false ]; then $(MAKE) failures FAILURES_ARGS='-run "no-quorum.(plain|password-tls)"'; \
 	else echo "test-failures: skipped, because this clone lacks the previous release"; fi
+
+test-scripts:
+	@if [ "$$(uname) $$(git rev-parse --is-shallow-repository)" = 'Linux false' ]; then $(MAKE) scripts SCRIPTS_ARGS=-sample; \
+	else echo "test-scripts: skipped, because it needs Linux and a clone with the last two releases"; fi
 
 test-packages:
 	@echo $(RACE) $(PLAIN) $(COMMANDS) $(SPLIT) $(TOOLS) $(FRESH)
@@ -216,6 +222,9 @@ auth-fuzz: ## a million random requests under random permissions (minutes)
 
 examples: ## the example programs and the manual's commands in all languages (needs Maven, Node, Python, jq)
 	$(GO) test -p 1 -count=1 -timeout 30m -v ./internal/test/examples ./internal/test/docs -languages go,curl,python,node,java
+
+scripts: ## the released manuals' commands in pipes, loops, terminals and so on, compared with the last two releases (needs Linux); SCRIPTS_ARGS='-run watch -v'
+	$(GO) run ./internal/test/scripts $(SCRIPTS_ARGS)
 
 typecheck: ## type-check all packages for Windows, 32-bit ARM and macOS (seconds)
 	$(GO) run ./internal/test/typecheck windows/amd64 linux/arm darwin/arm64

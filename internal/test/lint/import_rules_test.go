@@ -512,6 +512,8 @@ var rules = map[string]rule{
 	"internal/test/runner": {[]string{"internal/base/pki/testca", "internal/testbed/faultnet", "internal/testbed/proc", etcdAPI,
 		etcdClient, zap},
 		"treats Holdfast and etcd alike, as black boxes"},
+	"internal/test/scripts": {[]string{"internal/base/pki", "internal/test/runner", "internal/testbed/proc", etcdAPI, etcdClient, grpc, xsys},
+		"knows the commands only as processes, so that it treats releases and the current build alike"},
 	"internal/test/typecheck": {nil,
 		"only reads source files"},
 }

@@ -1,6 +1,6 @@
 // Package runner performs the same steps on real clusters of Holdfast and of etcd, for the commands diskfaults,
-// procedures, applications, failures and bystanders. It needs no privileges, and its proxies need Linux. Each command lists
-// its flags with -h, and its make target passes them on, as in make procedures PROCEDURES_ARGS='-run ^restore -v'.
+// procedures, applications, failures, bystanders and scripts. It needs no privileges, and its proxies need Linux. Each command
+// lists its flags with -h, and its make target passes them on, as in make procedures PROCEDURES_ARGS='-run ^restore -v'.
 //
 // After the last step, a member serves if within 30 seconds it accepts a write and returns every acknowledged key in a
 // linearizable and a local read; a Holdfast member must also vote. Two seconds later it must do so again. After a
@@ -47,6 +47,7 @@ type Suite struct {
 	Parallel  int  // the default of -parallel
 	EtcdTools bool // trials of Holdfast need etcd and etcdutl too
 	Previous  bool // the previous release runs whenever both other servers do
+	Releases  bool // the servers are always Holdfast and its last two releases
 	// Timed marks a comparison of speed. Holdfast and its releases are then built with profile-guided optimization,
 	// -server takes any list of servers, and -o takes markdown.
 	Timed bool
@@ -90,20 +91,25 @@ func (s Suite) parseFlags() (o Options, err error) {
 	defaultServers, servers, formats := "both", "holdfast, etcd or both", "text or json"
 	if s.Timed {
 		defaultServers, servers, formats = "holdfast,previous,etcd", "a comma-separated list of holdfast, previous, older and etcd", "text, json or markdown"
+	}
+	if s.Timed || s.Releases {
 		flag.StringVar(&o.older, "older", "", "binary of the release before the previous release (default: build that release)")
 	}
-	server := flag.String("server", defaultServers, servers)
+	var server string
+	if !s.Releases {
+		flag.StringVar(&server, "server", defaultServers, servers)
+		flag.StringVar(&o.etcdDir, "etcd-dir", "", "directory with etcd and etcdutl (default: build the pinned version)")
+	}
 	output := flag.String("o", "text", "output format: "+formats)
 	flag.StringVar(&o.holdfast, "holdfast", "", "Holdfast binary to test (default: build this checkout)")
-	flag.StringVar(&o.etcdDir, "etcd-dir", "", "directory with etcd and etcdutl (default: build the pinned version)")
 	flag.StringVar(&o.logs, "logs", "", "directory in which to save the logs")
 	flag.IntVar(&o.parallel, "parallel", s.Parallel, "number of "+s.Noun+"s to run concurrently")
 	flag.BoolVar(&o.verbose, "v", false, "print the errors behind each result")
-	if s.Previous {
+	if s.Previous || s.Releases {
 		flag.StringVar(&o.previous, "previous", "", "binary of the previous release (default: build the last release)")
 	}
 	flag.Parse()
-	o.suite, o.servers = s, s.parseServers(*server)
+	o.suite, o.servers = s, s.parseServers(server)
 	o.json, o.Markdown = *output == "json", s.Timed && *output == "markdown"
 	if o.match, err = regexp.Compile(*pattern); err != nil {
 		return o, fmt.Errorf("-run: %w", err)
@@ -126,6 +132,8 @@ func (s Suite) parseFlags() (o Options, err error) {
 // parseServers returns the servers that a value of -server selects, or nil if the value is invalid.
 func (s Suite) parseServers(value string) []string {
 	switch {
+	case s.Releases:
+		return []string{Holdfast, Previous, Older}
 	case value == "both" && s.Previous:
 		return []string{Holdfast, Etcd, Previous}
 	case value == "both":

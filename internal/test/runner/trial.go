@@ -89,9 +89,13 @@ func (t *Trial) Must(step string, err error) {
 	}
 }
 
+// Binary returns the path of the trial's server.
+func (t *Trial) Binary() string {
+	return map[string]string{Holdfast: t.Bin.Holdfast, Previous: t.Bin.Previous, Older: t.Bin.Older, Etcd: t.Bin.Etcd}[t.Server]
+}
+
 func (t *Trial) provision() {
-	binary := map[string]string{Holdfast: t.Bin.Holdfast, Previous: t.Bin.Previous, Older: t.Bin.Older, Etcd: t.Bin.Etcd}[t.Server]
-	pool, err := proc.New(proc.Options{Binary: binary, Members: machines, Dir: t.Dir, Env: t.Env})
+	pool, err := proc.New(proc.Options{Binary: t.Binary(), Members: machines, Dir: t.Dir, Env: t.Env})
 	t.Must("provision", err)
 	t.Pool = pool
 	shared := &Ledger{}
