@@ -119,5 +119,6 @@ var sampleCases = []string{
 	"auth/terminal/holdfast user add ann",
 	"auth/read-loop-prompt/holdfast get greeting",
 	"auth/file-loop-prompt/holdfast del greeting",
+	"auth/piped-to-script/holdfast get greeting",
 	"auth/piped-password/holdfast get greeting",
 }

@@ -40,6 +40,8 @@ var contexts = []*shellContext{
 	{name: "file-loop-prompt", script: noPassword + twoLines + ` >list; ` + readLoop + ` <list`,
 		terminal: true, state: authOn, applies: briefClient},
 	{name: "piped-password", script: noPassword + `echo secret | ./command`, state: authOn, applies: briefClient},
+	{name: "piped-to-script", script: noPassword + `echo secret | { ./command; echo "exit_$?"; cat; }`,
+		terminal: true, state: authOn, applies: briefClient},
 
 	// A wrapper passes default flags, which its caller overrides.
 	{name: "wrapper", script: `FLAGS="--timeout=50s --endpoints=$CLIENT2 --timeout=40s --endpoints=$CLIENT1" ` + direct, applies: client},

@@ -65,6 +65,9 @@ var additions = []difference{{
 	from06, `/piped-password/`, anything, anything,
 	"Without a terminal, the login always failed. The password now comes from standard input, as in etcdctl.",
 }, {
+	from06, `/piped-to-script/`, `^out secret$`, ``,
+	"A line of input that is the user's password replaces the prompt.",
+}, {
 	from06, `holdfast status.* json`, ``, `^json \[\]\.release=.*`,
 	"A reader of JSON ignores a further field.",
 }, {
