@@ -35,7 +35,7 @@ func TestSharedInputLosesOnlyThePassword(t *testing.T) {
 			})
 			rest, _ := io.ReadAll(input)
 			if err != nil || password != c.password || string(rest) != c.rest {
-				t.Errorf("%q in %s: got %q, %v, and %q remains; want %q and %q", c.input, input.Name(), password, err, rest, c.password, c.rest)
+				t.Errorf("%q in %s: got %q, %v, rest %q; want %q, rest %q", c.input, input.Name(), password, err, rest, c.password, c.rest)
 			}
 		}
 	}

@@ -90,11 +90,11 @@ var contradictions = []difference{{
 	"The last column is LINEAGE in 0.6, and RELEASE in 0.7. With RELEASE, each column of either release keeps its position from the left.",
 }, {
 	from06, `wrapper-elsewhere/holdfast (status|health|doctor|support)`, anything, anything,
-	"0.6 checks the last --endpoints, and 0.7 checks all. These commands change nothing, and an omitted endpoint could hide a split cluster.",
+	"0.6 checks the last --endpoints, and 0.7 checks all. These commands change nothing, and an omitted endpoint could hide a split.",
 }, {
 	from06, `/(terminal|job-control|timeout|stopped-watch)/holdfast watch .*daemon`, ``, `^survivor sleep$`,
 	"A signal for the process group of watch ends the daemons of finished runs in 0.6, but not in 0.7. No service is stopped unasked.",
 }, {
 	from06, `/(terminal|job-control)/holdfast watch .*ask trapping`, ` secret$`, ``,
-	"A reader that ignores SIGTTIN needs the terminal from its start, as in 0.6. Ctrl-C would then skip the cleanup at SIGTERM that 0.7 promises.",
+	"A reader that ignores SIGTTIN needs the terminal at once, as in 0.6. Ctrl-C would then skip a script's SIGTERM cleanup of 0.7.",
 }}

@@ -18,7 +18,9 @@ func judge(c testCase, seen map[string]observation) (problems []string) {
 	}
 	// An example that fails with every binary would agree, and check nothing.
 	ours := seen[runner.Holdfast]
-	if exit := ours.lines[0]; c.context == plain && c.state == healthy && !c.has(fails) && exit != "exit 0" && exit != "exit signal: terminated" {
+	exit := ours.lines[0]
+	worked := exit == "exit 0" || exit == "exit signal: terminated"
+	if !worked && c.context == plain && c.state == healthy && !c.has(fails) {
 		problems = append(problems, fmt.Sprintf("the example doesn't work: %s: %.300q", exit, ours.stderr))
 	}
 	for _, server := range []string{runner.Older, runner.Previous} {

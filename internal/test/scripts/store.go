@@ -50,7 +50,7 @@ func openStore(t *runner.Trial, machine int) *store {
 	s := &store{trial: t, ctx: t.Context}
 	config := t.ClientConfig(t.Context, machine)
 	config.Username, config.Password = "root", password // a case may enable authentication
-	config.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(limitRequest)}
+	config.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(limitCall)}
 	s.client = result(clientv3.New(config))(s)
 	result(s.client.Put(s.ctx, "greeting", "first"))(s)
 	for version := range 4 {
@@ -79,7 +79,7 @@ func (s *store) advance(revisions int) {
 	s.trial.Must("raise the revision", errors.Join(errs...))
 }
 
-func limitRequest(ctx context.Context, method string, in, out any, c *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
+func limitCall(ctx context.Context, method string, in, out any, c *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
 	ctx, cancel := context.WithTimeout(ctx, hangLimit)
 	defer cancel()
 	if err := invoke(ctx, method, in, out, c, o...); ctx.Err() == nil {
