@@ -28,11 +28,13 @@ func furtherExamples(commit string) (examples []example) {
 		"holdfast put greeting -", "holdfast del --prefix /app/",
 	}
 	for _, parent := range []string{"lock locks/a --kill-after 1s", "elect elections/a me --kill-after 1s", "watch config/pool"} {
-		for child := range strings.SplitSeq("job,busy,ask stdin,ask tty,ask silent,ask stty,ask polling,ask timed,ask trapping", ",") {
+		for child := range strings.SplitSeq("job,busy,ask stdin,ask tty,ask silent,ask stty,ask polling,ask trapping", ",") {
 			lines = append(lines, "holdfast "+parent+" -- ./"+child)
 		}
 	}
 	lines = append(lines, "holdfast watch config/pool -- ./daemon", "holdfast lock locks/a --kill-after 1s -- ./daemon")
+	// Below lock or elect in a script, this prompt waits forever with every release.
+	lines = append(lines, "holdfast watch config/pool -- ./ask timed")
 	if slices.Index(proc.Releases, commit) >= slices.Index(proc.Releases, release07) {
 		lines = append(lines, "holdfast endpoint status", "holdfast endpoint status -w json", "holdfast endpoint health",
 			"holdfast endpoint hashkv", "holdfast defrag", "holdfast snapshot save saved.db", "holdfast snapshot status backup.db",
