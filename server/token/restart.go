@@ -83,7 +83,7 @@ func (s *Simple) EndReplay() {
 }
 
 // lastUse returns the time from which a replayed token's TTL counts. It returns false if the token is known to have
-// expired, or if nothing suggests that the token is live.
+// expired.
 func (r *replay) lastUse(k *storedToken, now time.Time, ttl time.Duration) (time.Time, bool) {
 	remaining, listed := r.remaining[k.hash]
 	index := loginIndex(k.Text)
@@ -95,8 +95,8 @@ func (r *replay) lastUse(k *storedToken, now time.Time, ttl time.Duration) (time
 		return now, true
 	case index <= r.applied:
 		return time.Time{}, false
-	case !dated: // issued by an older release, probably during this restart; a new member can't assume that
-		return now, r.unrecorded > 0 || !r.recorded.IsZero()
+	case !dated: // issued by an older release, perhaps a moment ago
+		return now, true
 	case date.Before(r.recorded): // the login arrived after the record, so the issuer's clock may be behind
 		return r.recorded, true
 	}

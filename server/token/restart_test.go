@@ -80,7 +80,7 @@ func TestTimeLeftAfterReplay(t *testing.T) {
 	}{
 		"join, recent login":             {dated(-30), Record{}, 0, 70},
 		"join, old login":                {dated(-101), Record{}, 0, 0},
-		"join, older issuer":             {undated, Record{}, 0, 0},
+		"join, older issuer":             {undated, Record{}, 0, ttl},
 		"join, issuer's clock ahead":     {dated(5000), Record{}, 0, ttl},
 		"restart, issuer's clock behind": {dated(-5000), Record{Time: at(-10), Applied: 6}, 0, 90},
 		"restart, older issuer":          {undated, Record{Time: at(-10), Applied: 6}, 0, ttl},

@@ -2,6 +2,7 @@ package member
 
 import (
 	"path/filepath"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -22,14 +23,17 @@ type tokenFile struct {
 	fs          disk.FS
 	name        string
 	incarnation raft.Incarnation
+	boot        uint64 // the number of times that the WAL has been opened
 	tokens      *token.Simple
-	newDisk     bool // the disk is new, and has no file yet
-	saved       bool // the last save of this process succeeded
+	found       bool          // the file was readable at the start
+	atStart     *token.Record // the record that markStart has yet to store, or nil
+	saved       bool          // the last save of this process succeeded
 }
 
 type tokenNote struct {
 	token.Record
 	Incarnation raft.Incarnation `json:"incarnation"`
+	Boot        uint64           `json:"boot"`
 }
 
 // load begins the tokens' replay. last is the last index of the log that the member had before this start, or 0.
@@ -41,30 +45,38 @@ func (f *tokenFile) load(last uint64) error {
 	case err != nil:
 		f.tokens.BeginReplay(token.Record{}, 0)
 	case !found:
-		f.newDisk = last == 0
+		if last == 0 {
+			f.atStart = &token.Record{}
+		}
 		f.tokens.BeginReplay(token.Record{}, last)
 	default:
 		if note.Incarnation != f.incarnation {
 			note.Applied = 0 // the data was replaced, so the index may belong to another log
+		} else if f.boot > note.Boot+1 && !note.Time.IsZero() {
+			note.Time = time.Now() // after a rollback, an older release may have served the tokens until now
 		}
+		f.found = true
+		f.atStart = &note.Record
 		f.tokens.BeginReplay(note.Record, 0)
 	}
 	return err
 }
 
-// markNewDisk stores an empty record on a new disk. Otherwise the start after an interrupted join would take the log
-// for that of an older release, and accept all its logins.
-func (f *tokenFile) markNewDisk() error {
-	if !f.newDisk {
+// markStart stores the loaded record, or a new disk's empty record, under the present boot number. Otherwise a run that
+// ends before the member serves would look like a run of an older release, and the next start would revive tokens.
+func (f *tokenFile) markStart() error {
+	if f.atStart == nil {
 		return nil
 	}
-	err := recovery.SaveNote(f.fs, f.name, tokenNote{Incarnation: f.incarnation})
-	f.newDisk = err != nil
+	err := recovery.SaveNote(f.fs, f.name, tokenNote{*f.atStart, f.incarnation, f.boot})
+	if err == nil {
+		f.atStart = nil
+	}
 	return err
 }
 
 func (f *tokenFile) save(applied uint64) error {
-	err := recovery.SaveNote(f.fs, f.name, tokenNote{f.tokens.Record(applied), f.incarnation})
+	err := recovery.SaveNote(f.fs, f.name, tokenNote{f.tokens.Record(applied), f.incarnation, f.boot})
 	f.saved = err == nil
 	return err
 }
@@ -77,6 +89,7 @@ func (m *Member) openTokenFile(fs disk.FS, hadData bool) {
 	}
 	stored := m.replica.Core.Status()
 	m.auth.file = &tokenFile{fs: fs, name: filepath.Join(m.set.DataDir, tokenFileName), incarnation: stored.Incarnation, tokens: simple}
+	m.auth.file.boot = m.replica.Recovered().Boot
 	var last uint64
 	if hadData {
 		last = uint64(stored.Last)
@@ -84,6 +97,7 @@ func (m *Member) openTokenFile(fs disk.FS, hadData bool) {
 	if err := m.auth.file.load(last); err != nil {
 		m.log.Warn("cannot read the record of login tokens; clients may have to log in again", "error", err.Error())
 	}
+	m.auth.wakeTokenFile()
 }
 
 // keepTokenFile keeps the file current until the member halts.
@@ -110,12 +124,13 @@ func (m *Member) keepTokenFile() {
 
 // saveTokens stores the tokens if a save is due, or if this process has yet to store them.
 func (m *Member) saveTokens(due bool) error {
+	enabled := m.Auth().Enabled() // during the replay, authentication may be yet to be enabled
 	switch f := m.auth.file; {
-	case !m.Auth().Enabled() || m.dataDirRemoved():
+	case !enabled && !f.found || m.dataDirRemoved():
 		return nil
 	case !m.monitor.serving.Load(): // a record would lack the logins that are still to be replayed
-		return f.markNewDisk()
-	case due || !f.saved:
+		return f.markStart()
+	case enabled && (due || !f.saved):
 		return f.save(m.published.applied.Load())
 	}
 	return nil

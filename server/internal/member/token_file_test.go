@@ -2,10 +2,12 @@ package member
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/server/token"
 )
@@ -14,10 +16,10 @@ func newTokenFile(fs disk.FS) *tokenFile {
 	return &tokenFile{fs: fs, name: "/" + tokenFileName, incarnation: 1, tokens: token.NewSimple(time.Hour)}
 }
 
-// replayLogin starts from a log with one undated login, and reports whether its token is live.
+// replayLogin starts from a log with one login from 1970, and reports whether its token is live.
 func replayLogin(f *tokenFile) (live bool, err error) {
 	err = f.load(9)
-	f.tokens.Assigned(state.Token{Text: "abc.5"})
+	f.tokens.Assigned(state.Token{Text: strings.Repeat("a", 31) + ".5"})
 	f.tokens.EndReplay()
 	return f.tokens.Len() == 1, err
 }
@@ -33,7 +35,7 @@ func TestTokenFileAtStart(t *testing.T) {
 			if err := f.load(0); err != nil {
 				return err
 			}
-			return f.markNewDisk()
+			return f.markStart()
 		}},
 		"index of another log": {live: true, before: func(f *tokenFile) error {
 			f.incarnation++
@@ -50,6 +52,24 @@ func TestTokenFileAtStart(t *testing.T) {
 		}
 		if live, err := replayLogin(newTokenFile(fs)); live != tt.live || (err != nil) != tt.damaged {
 			t.Errorf("%s: live is %t, with error %v; want %t", name, live, err, tt.live)
+		}
+	}
+}
+
+func TestStartWithoutServiceIsNoRollback(t *testing.T) {
+	fs := disk.NewMem()
+	old := tokenNote{Record: token.Record{Time: time.Unix(1e9, 0)}, Incarnation: 1}
+	if err := recovery.SaveNote(fs, "/"+tokenFileName, old); err != nil {
+		t.Fatal(err)
+	}
+	for _, boot := range []uint64{1, 2, 3, 5} { // an older release has had boot 4
+		f := newTokenFile(fs)
+		f.boot = boot
+		if live, err := replayLogin(f); err != nil || live != (boot == 5) {
+			t.Errorf("boot %d: live is %t, with error %v", boot, live, err)
+		}
+		if err := f.markStart(); err != nil {
+			t.Fatal(err)
 		}
 	}
 }
