@@ -89,6 +89,32 @@ func TestFoldsChangeNoResult(t *testing.T) {
 	}
 }
 
+// A log of a range may overlook a truncated segment only if the log is the same as for the intact archive.
+func TestRangeIsCompleteOrReportsDamage(t *testing.T) {
+	g, names := agedRig(t, 2, foldMin)
+	middle := g.restores(g.open(), Target{Revision: 9}, g.cluster, 9).Time.Latest
+	changes := func(filter Filter) (points []Point, err error) {
+		a := g.open()
+		g.ok(a.Changes(filter, func(c *Change) error {
+			points = append(points, c.Point)
+			return nil
+		}))
+		return points, a.Err()
+	}
+	for _, filter := range []Filter{{Since: middle}, {ToRevision: 3}, {FromRevision: 9, ToRevision: 20}, {FromRevision: 27}} {
+		want := must(changes(filter))
+		for _, name := range names {
+			intact := g.read(name)
+			g.write(name, intact[:len(intact)-20])
+			got, err := changes(filter)
+			if err == nil && !slices.Equal(got, want) {
+				t.Fatalf("%+v with a truncated %s: %d of %d changes, and no error", filter, name, len(got), len(want))
+			}
+			g.write(name, intact)
+		}
+	}
+}
+
 func TestFollowerChecksFoldsInTurn(t *testing.T) {
 	g, names := agedRig(t, 3, foldMin)
 	name := names[len(names)-8]
