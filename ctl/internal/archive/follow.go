@@ -134,7 +134,7 @@ func (f *Follower) Run(ctx context.Context, endpoints []string, dial Dial) error
 	for ; !f.backlog.drained && streams.Err() == nil; sleep(ctx, pollEvery) {
 		stopping := ctx.Err() != nil
 		before := f.recorder.stored.Index
-		if err := f.round(ctx, endpoints, dialer{streams, dial}); err != nil {
+		if err := f.round(ctx, endpoints, dialer{streams, dial, len(endpoints) > 1}); err != nil {
 			return err
 		}
 		if stopping && f.recorder.stored.Index == before {
@@ -148,6 +148,7 @@ func (f *Follower) Run(ctx context.Context, endpoints []string, dial Dial) error
 type dialer struct {
 	streams context.Context
 	open    Dial
+	several bool // there is more than one endpoint
 }
 
 func sleep(ctx context.Context, d time.Duration) {
@@ -237,6 +238,9 @@ func (f *Follower) followUnlessRefused(ctx context.Context, endpoint string, dia
 func (f *Follower) follow(ctx context.Context, endpoint string, dial dialer, restart bool) error {
 	streamCtx, cancel := context.WithCancel(dial.streams)
 	defer cancel()
+	if dial.several {
+		defer context.AfterFunc(ctx, func() { f.limitSilence(streamCtx, cancel) })()
+	}
 	source, err := dial.open(streamCtx, endpoint)
 	if err == nil {
 		defer source.Close()
@@ -261,7 +265,7 @@ func (f *Follower) follow(ctx context.Context, endpoint string, dial dialer, res
 	if errors.Is(err, ErrWrite) {
 		return err
 	}
-	if err := f.recorder.pause(); err != nil || streamCtx.Err() != nil {
+	if err := f.recorder.pause(); err != nil || dial.streams.Err() != nil {
 		return writeError(err)
 	}
 	if responses > 0 && ctx.Err() == nil && err != errBasePostponed {

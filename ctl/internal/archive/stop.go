@@ -13,6 +13,8 @@ const (
 	stopLimit = 8 * time.Second
 	// outageStopLimit replaces stopLimit if no member could be followed even before the stop.
 	outageStopLimit = time.Second
+	// silenceLimit is the part of stopLimit that a hung member can use up, however long the timeout of a request is.
+	silenceLimit = 5 * time.Second
 )
 
 // backlog is a follower's knowledge of the writes that its archive lacks.
@@ -29,6 +31,15 @@ func (f *Follower) limitStop(streams context.Context, cancel func()) {
 		sleep(streams, stopLimit-outageStopLimit)
 	}
 	cancel()
+}
+
+// limitSilence calls cancel unless a response arrives within silenceLimit. It returns early if stream is canceled.
+func (f *Follower) limitSilence(stream context.Context, cancel func()) {
+	before := f.followed.Load()
+	sleep(stream, silenceLimit)
+	if f.followed.Load() == before {
+		cancel()
+	}
 }
 
 // drain stores a member's responses until the archive has every write that was acknowledged before the call.

@@ -121,3 +121,25 @@ func TestStopDuringAnOutageIsQuick(t *testing.T) {
 		}
 	})
 }
+
+// otherMember responds at once, with the state of the story's cluster.
+type otherMember struct{ *stopStory }
+
+func (m otherMember) Next(_ context.Context, q feed.Request) (feed.Response, error) {
+	return m.respond(q), nil
+}
+
+func TestStopLeavesAHungMember(t *testing.T) {
+	withVirtualTime(t, func(g *rig) {
+		f := must(NewFollower(g.options))
+		defer f.Close()
+		ctx, stop := context.WithCancel(g.Context())
+		defer stop()
+		hung := &stopStory{delay: time.Hour, rig: g, stop: stop}
+		sources := map[string]feed.Source{"hung": hung, "healthy": otherMember{hung}}
+		g.ok(f.Run(ctx, []string{"hung", "healthy"}, func(_ context.Context, endpoint string) (feed.Source, error) {
+			return sources[endpoint], nil
+		}))
+		g.restores(g.open(), Target{}, g.cluster, 11)
+	})
+}
