@@ -68,7 +68,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-commands test-simulator test-others test-applications test-failures test-scripts scripts
 .PHONY: test-packages lint lint-sources check test-grpc-go test-32-bit test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
-.PHONY: applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
+.PHONY: admission applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
 help:
@@ -256,6 +256,9 @@ sim-networks: build ## simulate every graph of who can dial whom among three and
 	$(BIN)/holdfast sim operators --networks
 	$(BIN)/holdfast sim operators --networks --members 5
 	$(BIN)/holdfast sim operators --networks --seeds $(SEEDS)
+
+admission: ## simulate CASES=100 drawn loads from SEED=1, with and without admission; known limits fail some cases
+	$(TEST) -timeout 0 ./sim/internal/timed -run TestAdmissionDoesNoHarm -seed $(SEED) -seeds $(or $(CASES),100)
 
 experiments: ## regenerate the plots and tables of docs/lab/experiments.md
 	$(GO) run ./bench/figures -again -only experiments,quorums

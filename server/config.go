@@ -220,6 +220,8 @@ type Config struct {
 	// BatchPolicy names a batching policy (package batch), a value of Sync, or one of each
 	// joined by "+". Empty is the default.
 	BatchPolicy string
+	// DisableAdmission proposes each write as it arrives, instead of letting client connections take turns.
+	DisableAdmission bool
 	// MaxInflightAppends limits the unacknowledged append messages to one follower. 1 disables pipelining, and 0 is the
 	// default of 256.
 	MaxInflightAppends uint

@@ -52,6 +52,10 @@ func ourEngineFlags() []Option {
 				"'16k': like adaptive, but only until 16 KiB are waiting. Also accepts a value of --wal-sync, one of each joined by '+', " +
 				"or a policy that this program has registered. 'holdfast bench replication --batch-policy' compares policies.",
 			bind: text(func(c *server.Config) *string { return &c.BatchPolicy })},
+		{Name: "disable-admission",
+			Help: "Propose each write of this member's clients as it arrives, instead of letting connections take turns. " +
+				"A busy client can then delay all other clients. The limits on memory still apply.",
+			bind: truth(func(c *server.Config) *bool { return &c.DisableAdmission })},
 		{Name: "max-inflight-appends",
 			Help: "Maximum number of unanswered append messages from the leader to one follower, at most 4096; 1 disables pipelining, and 0 means 256.",
 			bind: natural(func(c *server.Config) *uint { return &c.MaxInflightAppends })},

@@ -71,6 +71,9 @@ type Config struct {
 	// BatchPolicy names the policy (package batch) that decides how long commands wait to share a log entry or a
 	// sync. "" selects the default policy. The WAL's sync policy, Sync, applies in addition.
 	BatchPolicy string
+	// DisableAdmission proposes or forwards each write as it arrives, instead of letting clients take turns. The limits
+	// on pending requests and uncommitted bytes still apply.
+	DisableAdmission bool
 	// Clock returns the member's monotonic time in microseconds. Only the core calls it, for the batching
 	// policy and to time writes. If Clock is nil, time advances in ticks.
 	Clock func() int64

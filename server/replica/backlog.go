@@ -84,6 +84,23 @@ func (c *Core) shedBacklog() {
 	internal, _ := prefixReaching(w.internal, c.cfg.UncommittedBytesMax/4, encodedBytes)
 	w.internal = w.internal[:internal] // the apply actor will propose the dropped commands again
 	limit := backlogFactor*c.cfg.UncommittedBytesMax + c.node.ProposalRoom()
-	_, admitted := prefixReaching(w.own, limit, requestBytes)
+	fitting, admitted := prefixReaching(w.own, limit, requestBytes)
+	if c.cfg.DisableAdmission {
+		w.shed(fitting)
+	}
 	c.turns.shed(limit - admitted)
+}
+
+// shed refuses the requests in w.own[keep:]. A request that is being resent (its Done is nil) must not fail, because an
+// earlier attempt may have been proposed.
+func (w *writeQueue) shed(keep int) {
+	for _, r := range w.own[keep:] {
+		if r.Done == nil {
+			w.sendLater(r)
+		} else {
+			r.Done(Reply{Err: ErrTooManyRequests})
+		}
+	}
+	clear(w.own[keep:])
+	w.own = w.own[:keep]
 }

@@ -70,13 +70,6 @@ func (f *Flow) learn(t *turn) {
 	}
 }
 
-// takeFirst removes the oldest waiting write.
-func (f *Flow) takeFirst() *Request {
-	r := f.waiting[0]
-	f.waiting, f.bytes = dropFirst(f.waiting, 1), f.bytes-requestBytes(r)
-	return r
-}
-
 // flowHeap orders flows by their virtual finish time, and then by their last turn. It implements heap.Interface.
 type flowHeap []*Flow
 

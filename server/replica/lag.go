@@ -21,6 +21,7 @@ type lag struct {
 	unapplied []committedEntries // oldest first
 	peers     []raft.NodeID      // empty on a learner
 	behind    []laggingPeer
+	heldTicks uint64 // the ticks at which writes have waited during a pause
 }
 
 // committedEntries are the entries of whose commit this member has learned within one tick.
@@ -63,7 +64,7 @@ func (l *lag) applied(index raft.Index) {
 // lagsFrom returns the tick from which this member lags. A single long command is no lag: later entries must wait behind
 // that command. A wait for the disk isn't either, because no pause would shorten that wait.
 func (c *Core) lagsFrom() uint64 {
-	if u := c.lag.unapplied; len(u) > 1 && c.applying() {
+	if u := c.lag.unapplied; len(u) > 1 && c.applying() && !c.cfg.DisableAdmission {
 		limit := 2*c.turns.window.base.get() + 2*queueTarget // more than the queue that full windows cause
 		return u[0].tick + uint64(max(limit.Microseconds()/c.cfg.TickMicros, 2))
 	}
@@ -107,6 +108,9 @@ func (l *lag) pauses(now uint64) bool {
 // tickLag sends this member's notice, and charges the peers that keep this member idle.
 func (c *Core) tickLag(out *Output) {
 	l := &c.lag
+	if l.pauses(c.now) && c.turns.count > 0 {
+		l.heldTicks++
+	}
 	if c.now >= c.lagsFrom() {
 		for _, peer := range l.peers {
 			c.sendFrame(peer, appendForward(c.origin.Incarnation, c.origin.Boot, nil), out)

@@ -45,8 +45,7 @@ type turns struct {
 // modestCost is the most that a flow may have in flight in the modest lane: about fifty small puts, or 30 KiB.
 const modestCost = 250 * time.Microsecond
 
-// largeWriteBytes is the size above which a write takes turns with its own client's smaller writes. The server
-// can cancel a write of this size, so the write isn't admitted after its caller has given up and sent a smaller write.
+// largeWriteBytes is the size above which a write takes turns with its own client's smaller writes.
 const largeWriteBytes = 128 << 10
 
 // flowOf returns the queue of a write. A client's large writes have their own queue, so that its small writes don't wait
@@ -67,13 +66,15 @@ func (t *turns) flowOf(r *Request) *Flow {
 
 // awaitTurn admits a new write, or queues the write in its flow.
 func (c *Core) awaitTurn(r *Request) {
+	if c.cfg.DisableAdmission || r.Unawaited { // an unawaited write may never complete
+		c.enqueue(r)
+		return
+	}
 	t := &c.turns
 	f := t.flowOf(r)
 	r.turn.estimate, r.turn.fixed = t.estimator.Estimate(r.Body, nil)
 	r.turn.estimated = r.turn.fixed
 	switch lane := c.laneFor(f, r.turn.estimate); {
-	case r.Unawaited: // may never complete
-		c.writes.own = append(c.writes.own, r)
 	case r.turn.fixed && len(f.waiting) == 0 && (lane == &t.modest || lane != nil && len(t.ready) == 0):
 		c.admit(r, lane, r.turn.estimate)
 	case t.count == 0 && t.main.cost() == 0 && !c.lag.pauses(c.now):
@@ -108,11 +109,16 @@ func (c *Core) admit(r *Request, lane *outstanding, cost time.Duration) {
 	t := &c.turns
 	t.window.admitted(r, t.main.cost()+t.modest.cost())
 	r.turn.lane, r.turn.laneMark, r.turn.flowMark = lane, lane.add(cost), t.flowOf(r).inFlight.add(cost)
-	if r.Timing != nil {
-		r.Timing.Admitted.Store(c.batchTime())
-	}
 	if lane == &t.main {
 		t.window.burst, t.movedAt = t.window.burst+cost, c.now
+	}
+	c.enqueue(r)
+}
+
+// enqueue lets a write be proposed or forwarded.
+func (c *Core) enqueue(r *Request) {
+	if r.Timing != nil {
+		r.Timing.Admitted.Store(c.batchTime())
 	}
 	c.writes.own = append(c.writes.own, r)
 }
@@ -155,8 +161,7 @@ func (c *Core) takeTurns(out *Output) {
 // admitFirst admits the first write of a ready flow. The flow's next write starts at the given virtual time.
 func (c *Core) admitFirst(f *Flow, lane *outstanding, next time.Duration) {
 	t := &c.turns
-	r := f.takeFirst()
-	t.count, t.bytes = t.count-1, t.bytes-requestBytes(r)
+	r := t.takeFirst(f)
 	if err := r.canceled(); err != nil {
 		r.Done(Reply{Err: err})
 	} else {
@@ -234,13 +239,9 @@ func (c *Core) tickTurns() {
 	// make no progress.
 	margin := min(uint64(2*t.window.latency.Microseconds()/c.cfg.TickMicros), uint64(c.cfg.RequestTimeoutTicks/4))
 	for _, f := range t.flows {
-		t.fail(f, func(r *Request) error {
-			if err := r.canceled(); err != nil || r.deadline > c.now+margin {
-				return err
-			}
-			return c.timeout(r)
-		})
-		if c.admitModest(f); f.heapAt != 0 && f.finish > t.now && c.overdue(f) {
+		c.dropEnded(f, margin)
+		c.admitModest(f)
+		if f.heapAt != 0 && f.finish > t.now && c.overdue(f) {
 			f.start -= f.finish - t.now
 			t.schedule(f)
 		}
@@ -251,13 +252,45 @@ func (c *Core) tickTurns() {
 	})
 }
 
+// dropEnded fails the writes at the front of a flow that are canceled, or within margin ticks of their deadline. A
+// canceled write behind a live write is dropped when it reaches the front.
+func (c *Core) dropEnded(f *Flow, margin uint64) {
+	for len(f.waiting) > 0 {
+		r := f.waiting[0]
+		err := r.canceled()
+		if err == nil && r.deadline <= c.now+margin {
+			err = c.timeout(r)
+		}
+		if err == nil {
+			return
+		}
+		c.turns.takeFirst(f)
+		r.Done(Reply{Err: err})
+		c.turns.schedule(f)
+	}
+}
+
+// takeFirst removes a flow's oldest waiting write.
+func (t *turns) takeFirst(f *Flow) *Request {
+	r := f.waiting[0]
+	f.waiting = dropFirst(f.waiting, 1)
+	t.uncount(f, r)
+	return r
+}
+
+func (t *turns) uncount(f *Flow, r *Request) {
+	f.bytes -= requestBytes(r)
+	t.bytes -= requestBytes(r)
+	t.count--
+}
+
 // fail completes and removes each waiting write of a flow for which reason returns an error.
 func (t *turns) fail(f *Flow, reason func(*Request) error) {
 	before := len(f.waiting)
 	f.waiting = slices.DeleteFunc(f.waiting, func(r *Request) bool {
 		err := reason(r)
 		if err != nil {
-			f.bytes, t.count, t.bytes = f.bytes-requestBytes(r), t.count-1, t.bytes-requestBytes(r)
+			t.uncount(f, r)
 			r.Done(Reply{Err: err})
 		}
 		return err != nil

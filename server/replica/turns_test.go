@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -217,6 +218,9 @@ func TestPeersWaitForLaggingMember(t *testing.T) {
 		if c.tick(8); slices.Contains(o.order, "busy") == leaderLags {
 			t.Errorf("the leader lags: %t; replies after half an election timeout: %v", leaderLags, o.order)
 		}
+		if _, _, lagTicks := other.r.Core.Admission(); lagTicks == 0 {
+			t.Errorf("the leader lags: %t; the pause was not counted", leaderLags)
+		}
 		o.send(other, "revocation", new(Flow), 1, &state.LeaseRevokeRequest{ID: 1})
 		if c.settle(); !slices.Contains(o.order, "revocation") {
 			t.Errorf("the leader lags: %t; a small write that needs an estimate waits", leaderLags)
@@ -225,6 +229,62 @@ func TestPeersWaitForLaggingMember(t *testing.T) {
 			t.Errorf("the leader lags: %t; replies after an election timeout: %v", leaderLags, o.order)
 		}
 		resume()
+	}
+}
+
+// A learner's lag concerns nobody else, and no peer can shorten a wait for the disk.
+func TestWhoReportsLag(t *testing.T) {
+	var l lag
+	config := raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}, {ID: 2}}}
+	for self, want := range map[raft.NodeID][]raft.NodeID{1: {2}, 2: nil} {
+		l.setPeers(&config, self)
+		if !slices.Equal(l.peers, want) {
+			t.Errorf("member %d notifies %v, want %v", self, l.peers, want)
+		}
+	}
+	core := newCluster(t, 3, nil).follower().r.Core
+	core.lag.committed(core.applied+1, core.applied, core.now)
+	core.lag.committed(core.applied+2, core.applied, core.now+1)
+	if from := core.lagsFrom(); from != math.MaxUint64 {
+		t.Errorf("a member with an idle apply actor lags from tick %d", from)
+	}
+}
+
+// The lanes stay full behind a stalled apply actor. Only lost writes are forgotten.
+func TestUnappliedWritesStayInTheWindow(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	f := c.follower()
+	f.stall(ToApply)
+	var o outcomes
+	o.send(f, "busy", new(Flow), 20, putOf(1<<20))
+	c.tick(1)
+	before := f.r.Core.turns.count
+	c.tick(2 * f.r.Core.cfg.ElectionTicks)
+	if after := f.r.Core.turns.count; before == 0 || after != before {
+		t.Errorf("%d writes waited at first, and %d later", before, after)
+	}
+}
+
+func TestDisabledAdmission(t *testing.T) {
+	c := newCluster(t, 3, func(cfg *Config) {
+		smallLimits(cfg)
+		cfg.DisableAdmission = true
+	})
+	l := c.leader()
+	c.stopCommits()
+	var o outcomes
+	o.send(l, "first", new(Flow), 20, putOf(valueBytes))
+	o.send(l, "second", new(Flow), 100, putOf(valueBytes))
+	c.tick(1)
+	c.checkEntryMemory()
+	c.deliver = nil
+	c.tick(10)
+	refused := o.errs["second"]
+	if slices.Index(o.order, "second") != 20 || len(o.order) > 4*smallLimit/valueBytes+2 || len(o.order)+len(refused) != 120 {
+		t.Fatalf("replies %v, and %d refusals; want the order of arrival, up to the limit on bytes", o.order, len(refused))
+	}
+	if refused[0] != ErrTooManyRequests {
+		t.Errorf("refused with %v", refused[0])
 	}
 }
 

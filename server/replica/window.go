@@ -164,7 +164,7 @@ func (w *window) beginBurst() { w.burst, w.burstAt = 0, w.clock() }
 // consecutive samples that have met no queue, which happens under load too: a higher latency shrinks the window.
 type baseLatency struct {
 	last         [8]time.Duration // newest first
-	measurements int
+	measurements int64
 	doubted      int // the number of further samples that may raise the base latency although they meet a queue
 }
 

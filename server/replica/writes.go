@@ -107,7 +107,7 @@ func (c *Core) checkOverload(r *Request) error {
 		pending, limit = c.PendingReads(), 2*limit
 	case r.Kind == Read || r.Kind == TimeToLive:
 		pending = c.PendingReads()
-	case len(f.waiting) < limit/64 && f.inFlight.cost() <= modestCost:
+	case !c.cfg.DisableAdmission && len(f.waiting) < limit/64 && f.inFlight.cost() <= modestCost:
 		limit += limit / 16 // the refusals fall on the busy clients
 	}
 	if pending >= limit {
@@ -271,7 +271,8 @@ func (w *writeQueue) resend() {
 func (w *writeQueue) expire(c *Core) {
 	keep := w.own[:0]
 	for _, r := range w.own {
-		if err := r.canceled(); err != nil {
+		// A completion releases all earlier writes of its lane, so a leader drops writes only from the front.
+		if err := r.canceled(); err != nil && (len(keep) == 0 || c.role != raft.Leader) {
 			c.complete(r)
 			r.Done(Reply{Err: err})
 			continue

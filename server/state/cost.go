@@ -128,6 +128,8 @@ func (e *Estimator) txnCost(t *mvcc.TxnRequest) (cost time.Duration) {
 func (e *Estimator) opsCost(ops []mvcc.Op) (cost time.Duration) {
 	for _, op := range ops {
 		switch {
+		case op.Range != nil && op.Range.CountOnly:
+			cost += keyCost
 		case op.Range != nil:
 			cost += rangeCost(op.Range, e.keys(op.Range.Key, op.Range.End))
 		case op.Put != nil:

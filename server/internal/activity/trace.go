@@ -29,6 +29,9 @@ type Trace struct {
 	context.Context
 	Began   stopwatch.Watch
 	Watches *Watches // nil unless this is a watch stream
+	// Call is set for a request on the fast path, whose Context is never canceled. Left returns an error once the client
+	// has stopped waiting.
+	Call interface{ Left() error }
 
 	times [parts]atomic.Int64
 }

@@ -68,7 +68,7 @@ func (m *directMethod) begin(call rpc.DirectCall) bool {
 		return false
 	}
 	r := m.requests.Get().(*directRequest)
-	r.call, r.observed.trace = call, activity.Trace{Context: ctx, Began: stopwatch.Start()}
+	r.call, r.observed.trace = call, activity.Trace{Context: ctx, Began: stopwatch.Start(), Call: call}
 	r.observed.account, r.observed.requestBytes = client.accountAt(ctx, m.front), int64(len(call.Message()))
 	if api.DecodeShared(call.Message(), r.request) != nil || !m.service.Begin(&r.observed.trace, r.request, &r.outcome, r.onReady) {
 		r.recycle()
@@ -115,7 +115,8 @@ type directRequest struct {
 }
 
 func (r *directRequest) recycle() {
-	r.call, r.observed.trace.Context, r.observed.account = nil, nil, nil
+	r.call, r.observed.account = nil, nil
+	r.observed.trace.Context, r.observed.trace.Call = nil, nil
 	proto.Reset(r.request)
 	r.outcome.Reset()
 	r.method.requests.Put(r)

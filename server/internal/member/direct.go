@@ -67,10 +67,16 @@ func (m *Member) SubmitFrom(ctx context.Context, caller auth.Caller, body state.
 	w := &directWrite{member: m, trace: activity.TraceOf(ctx), body: body, ready: ready}
 	w.began = startOf(w.trace)
 	w.request = replica.Request{Kind: replica.Write, Body: encoded, Caller: caller, Flow: budget.FlowOf(ctx), Timing: &w.timing, Done: w.done}
+	if w.trace != nil && w.trace.Call != nil {
+		w.request.Client = w
+	}
 	m.metrics.Pending.Add(1)
 	m.driver.enqueue(&w.request)
 	return true
 }
+
+// Err implements replica.Request.Client.
+func (w *directWrite) Err() error { return w.trace.Call.Left() }
 
 // done is called with the reply to the write. It records the metrics and passes the result to the ready callback
 // of Submit. It must not block, because it runs inside the actor that replies.
@@ -80,7 +86,7 @@ func (w *directWrite) done(r replica.Reply) {
 	m.publishReply(r)
 	m.metrics.Pending.Add(-1)
 	m.metrics.Proposed(w.body, r.Result, r.Err, took)
-	if r.Err != nil {
+	if r.Err != nil && (w.request.Client == nil || w.Err() == nil || took > slowWrite) {
 		m.metrics.ProposalsFailed.Inc()
 	}
 	w.ready(r.Result, r.Err)

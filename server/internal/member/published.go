@@ -37,6 +37,7 @@ type published struct {
 	logMarks         atomic.Uint64
 	writeTicks       atomic.Uint64 // duration of the WAL write in progress, in ticks
 	slowWriteLogged  bool          // for the write in progress; core actor only
+	lagTicks         uint64        // as last counted in the metrics; core actor only
 	stranding        atomic.Pointer[stranding]
 	snapshot         atomic.Pointer[raft.EntryID] // last entry that the newest snapshot covers
 	raft             atomic.Pointer[raft.Status]

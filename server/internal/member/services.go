@@ -39,6 +39,9 @@ func (m *Member) propose(ctx context.Context, flow *replica.Flow, body state.Bod
 	began := time.Now()
 	m.metrics.Pending.Add(1)
 	c := m.newCall(replica.Request{Kind: replica.Write, Body: encoded, Caller: api.CallerOf(ctx), Client: ctx, Flow: flow})
+	if state.IsLeaseRevoke(encoded) {
+		c.request.Client = nil // a client often revokes its lease as it exits, and its successor waits for that revocation
+	}
 	m.tracer.Event(ctx, "Send raft proposal")
 	reply, err := c.submit(ctx)
 	m.metrics.Pending.Add(-1)

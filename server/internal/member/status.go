@@ -27,6 +27,7 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 		m.publishSnapshot()
 		if ticked {
 			m.tickMonitor(time.Now())
+			m.publishAdmission()
 		}
 		if out.Removed {
 			m.removed()
@@ -145,3 +146,12 @@ func (m *Member) Figures() metrics.Figures {
 
 // Links implements metrics.Member.
 func (m *Member) Links() []tcp.PeerStats { return m.driver.network.Stats() }
+
+// publishAdmission updates the metrics of admission. The caller must be running the core actor.
+func (m *Member) publishAdmission() {
+	window, waiting, lagTicks := m.replica.Core.Admission()
+	m.metrics.AdmissionWindow.Set(window.Seconds())
+	m.metrics.AwaitingTurn.Set(float64(waiting))
+	m.metrics.HeldForLag.Add(float64(lagTicks-m.published.lagTicks) * tickInterval.Seconds())
+	m.published.lagTicks = lagTicks
+}

@@ -44,6 +44,9 @@ type Metrics struct {
 	defragging      prometheus.Gauge
 	receiving       prometheus.Gauge
 	watchStreams    prometheus.Gauge
+	AdmissionWindow prometheus.Gauge
+	AwaitingTurn    prometheus.Gauge
+	HeldForLag      prometheus.Counter
 	HandOvers       prometheus.Counter // of leadership, for the disk's sake
 	Pauses          prometheus.Counter
 	PausedSeconds   prometheus.Counter
@@ -94,6 +97,7 @@ func New(slowApply time.Duration) *Metrics {
 		Name: "etcd_server_client_requests_total", Help: "The total number of client requests per client version.",
 	}, []string{"type", "client_api_version"})
 	m.registry.MustRegister(m.clientVersions.vec)
+	m.registerAdmission()
 	m.HandOvers = m.counter("holdfast_disk_hand_overs_total", "Total number of leadership transfers that this member started because of a slow or full disk, or state divergence.")
 	m.logState = m.newLogState()
 	m.registerBuild()
@@ -119,6 +123,12 @@ func (m *Metrics) Handler() http.Handler {
 		m.pages = promhttp.InstrumentMetricHandler(m.registry, promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{}))
 	})
 	return m.pages
+}
+
+func (m *Metrics) registerAdmission() {
+	m.AdmissionWindow = m.gauge("holdfast_admission_window_seconds", "The nominal cost of the writes that this member may have in flight.")
+	m.AwaitingTurn = m.gauge("holdfast_admission_waiting_writes", "The current number of writes that wait for their turn.")
+	m.HeldForLag = m.counter("holdfast_admission_lag_seconds_total", "Total time for which writes waited while a peer reported a lag.")
 }
 
 func (m *Metrics) counter(name, help string) prometheus.Counter {

@@ -117,6 +117,7 @@ type Config struct {
 	Sync              wal.Policy
 
 	BatchPolicy        string // after Check, only the name for batch.New
+	DisableAdmission   bool
 	MaxInflightAppends uint
 
 	Logger   *slog.Logger

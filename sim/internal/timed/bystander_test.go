@@ -30,11 +30,12 @@ const (
 // bystander is a modest client of one member. It sends at a fixed rate, also while earlier requests wait, so that a
 // stall counts for as long as it lasts. The time of an event counts from the sending of its put.
 type bystander struct {
-	c      *Cluster
-	conn   *Connection
-	stream *Stream
-	key    []byte
-	lease  int64
+	c        *Cluster
+	conn     *Connection
+	stream   *Stream
+	key      []byte
+	lease    int64
+	interval time.Duration
 
 	// Requests that are sent while measuring is set add to samples.
 	measuring bool
@@ -45,11 +46,11 @@ type bystander struct {
 	sibling func(*mvcc.WatchResponse)
 }
 
-func newBystander(m *Member) *bystander {
-	b := &bystander{c: m.c, conn: m.Dial(), key: fmt.Append(nil, "modest/", m.id), lease: int64(m.id)}
+func newBystander(m *Member, interval time.Duration, ttl int64) *bystander {
+	b := &bystander{c: m.c, conn: m.Dial(), key: fmt.Append(nil, "modest/", m.id), lease: int64(m.id), interval: interval}
 	b.stream = m.OpenStream(b.watched)
 	b.stream.Watch(mvcc.WatchRequest{Key: b.key, ID: 0})
-	b.conn.Send(write(&state.LeaseGrantRequest{ID: b.lease, TTL: leaseSeconds}), func(replica.Reply) { b.probe() })
+	b.conn.Send(write(&state.LeaseGrantRequest{ID: b.lease, TTL: ttl}), func(replica.Reply) { b.probe() })
 	return b
 }
 
@@ -62,7 +63,7 @@ func (b *bystander) probe() {
 	b.send(columnPut, write(&mvcc.PutRequest{Key: b.key, Value: sent}))
 	b.send(columnGet, replica.Request{Kind: replica.Read})
 	b.send(columnRenewal, replica.Request{Kind: replica.KeepAlive, Lease: b.lease})
-	b.c.After(probeInterval, b.probe)
+	b.c.After(b.interval, b.probe)
 }
 
 func (b *bystander) send(column int, r replica.Request) {
@@ -71,7 +72,7 @@ func (b *bystander) send(column int, r replica.Request) {
 		b.waiting++
 	}
 	b.conn.Send(r, func(reply replica.Reply) {
-		if err := errorOf(reply); err != nil {
+		if err := errorOf(reply); err != nil && err != replica.ErrLeaderChanged { // the server repeats such a read
 			b.report(fmt.Sprintf("%s: %v", columnNames[column], err))
 		} else if column == columnRenewal && reply.TTL <= 0 {
 			b.report("the lease expired although it was kept alive")

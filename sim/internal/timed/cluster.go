@@ -34,6 +34,7 @@ type Cluster struct {
 type step struct {
 	cost      time.Duration
 	responses []func()
+	job       bool
 }
 
 // New starts the members, which have yet to elect a leader.
@@ -48,11 +49,12 @@ func New(o Options) *Cluster {
 	}
 	for _, row := range cfg.Initial.Members {
 		fs := disk.NewMem()
-		fs.OnOp(func(op disk.Op, _ error) { c.step.cost += c.diskCost(op) })
 		cfg.FS, cfg.Member, cfg.Rand = fs, row.ID, random.New(uint64(row.ID), "replica").Rand
-		r, err := replica.Open(cfg)
-		check(err)
-		m := &Member{Replica: r, Slowness: 1, c: c, id: row.ID, links: make([]pipe, o.Members)}
+		m := &Member{Slowness: 1, RoundTrip: o.RoundTrip, LinkKiB: peerKiB, c: c, id: row.ID, config: cfg, links: make([]pipe, o.Members)}
+		m.arrivals = make([]time.Duration, o.Members)
+		m.unsynced = map[string]int64{}
+		fs.OnOp(func(op disk.Op, _ error) { c.step.cost += m.diskCost(op) })
+		m.open()
 		c.Members = append(c.Members, m)
 		c.After(time.Duration(row.ID)*time.Millisecond, m.tick) // real clocks aren't in step
 	}

@@ -79,12 +79,20 @@ func watchCost(responses []mvcc.WatchResponse) (cost time.Duration) {
 	return cost
 }
 
-func (c *Cluster) diskCost(op disk.Op) time.Duration {
-	switch op.Kind {
-	case disk.OpRead, disk.OpWrite:
+func (m *Member) diskCost(op disk.Op) time.Duration {
+	syncs := op.Kind == disk.OpSync || op.Kind == disk.OpSyncDir
+	custom := m.Sync != nil && !m.c.step.job
+	switch {
+	case op.Kind == disk.OpWrite && custom:
+		m.unsynced[op.Name] += op.Size
+	case syncs && custom:
+		bytes := m.unsynced[op.Name]
+		delete(m.unsynced, op.Name)
+		return m.Sync(m.c.Now, bytes)
+	case op.Kind == disk.OpRead || op.Kind == disk.OpWrite:
 		return perKiB(diskKiB, op.Size)
-	case disk.OpSync, disk.OpSyncDir:
-		return c.options.Sync
+	case syncs:
+		return m.c.options.Sync
 	}
 	return 0
 }

@@ -3,6 +3,7 @@ package timed
 import (
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/transport"
@@ -16,7 +17,16 @@ type Member struct {
 	// LongestCommand is the highest mean time of the commands in one event of the apply actor. It is exact for a command
 	// that is applied alone, and otherwise too low.
 	LongestCommand time.Duration
+	// Sync, if set, replaces the default disk, except for jobs. It returns the time to write and sync the given number of bytes.
+	Sync func(now time.Duration, bytes int64) time.Duration
+	// RoundTrip and LinkKiB, the time to send a KiB, describe the member's links. The slower end of a link counts.
+	RoundTrip, LinkKiB time.Duration
 
+	config       replica.Config
+	stopped      bool
+	boot         int              // counts the stops; a step, timer or job of an earlier boot has no effect
+	unsynced     map[string]int64 // the bytes of each file
+	arrivals     []time.Duration  // of the last frame to each member
 	c            *Cluster
 	id           raft.NodeID
 	actors       [3]actor
@@ -41,6 +51,41 @@ func (m *Member) Worked() (applying, sending time.Duration) {
 		sending = max(sending, link.worked(m.c.Now))
 	}
 	return m.applying.worked(m.c.Now), sending
+}
+
+func (m *Member) open() {
+	r, err := replica.Open(m.config)
+	check(err)
+	m.Replica = r
+}
+
+// Stop ends the member's process. Its pending requests get no response.
+func (m *Member) Stop() {
+	m.config.FS.(*disk.Mem).Kill()
+	m.stopped = true
+	m.boot++
+	m.Disconnect()
+	for _, peer := range m.c.Members {
+		peer.post(replica.PeerClosedEvent{Peer: m.id})
+	}
+}
+
+// Start ends a Stop.
+func (m *Member) Start() {
+	m.open()
+	m.actors, m.requests = [3]actor{}, nil
+	m.stopped = false
+	m.Connect()
+}
+
+// untilStop returns a function that calls f, unless the member has been stopped in the meantime.
+func (m *Member) untilStop(f func()) func() {
+	boot := m.boot
+	return func() {
+		if m.boot == boot {
+			f()
+		}
+	}
 }
 
 // Disconnect drops the member's frames in both directions.
@@ -74,17 +119,17 @@ func (m *Member) post(ev replica.Event) {
 // wake schedules a turn if the actor is idle and has input.
 func (m *Member) wake(id replica.ActorID) {
 	a := &m.actors[id]
-	if a.running || len(a.queue) == 0 && a.ticks == 0 && (id != replica.ToCore || len(m.requests) == 0) {
+	if m.stopped || a.running || len(a.queue) == 0 && a.ticks == 0 && (id != replica.ToCore || len(m.requests) == 0) {
 		return
 	}
 	a.running = true
-	m.c.After(0, func() {
-		m.c.perform(func() { m.turn(id) }, func() {
+	m.c.After(0, m.untilStop(func() {
+		m.c.perform(func() { m.turn(id) }, m.untilStop(func() {
 			m.carryOut(&a.out)
 			a.running = false
 			m.wake(id)
-		})
-	})
+		}))
+	}))
 }
 
 // turn lets an actor process its ticks and all of its queue.
@@ -145,7 +190,7 @@ func (m *Member) carryOut(out *replica.Output) {
 		m.runJob(job)
 	}
 	for _, t := range out.Timers {
-		m.c.After(time.Duration(t.Micros)*time.Microsecond, func() { m.post(t.Event) })
+		m.c.After(time.Duration(t.Micros)*time.Microsecond, m.untilStop(func() { m.post(t.Event) }))
 	}
 	if len(out.Snapshots) > 0 {
 		panic("timed: a follower needs a snapshot, but transfers aren't simulated; shorten its lag")
@@ -158,7 +203,10 @@ func (m *Member) send(to *Member, frame []byte) {
 		return
 	}
 	size := int64(len(frame))
-	m.c.After(m.links[to.id-1].pass(m.c.Now, perKiB(peerKiB, size))+m.c.options.RoundTrip/2, func() {
+	sent := m.c.Now + m.links[to.id-1].pass(m.c.Now, perKiB(max(m.LinkKiB, to.LinkKiB), size))
+	arrival := &m.arrivals[to.id-1]
+	*arrival = max(*arrival, sent+max(m.RoundTrip, to.RoundTrip)/2)
+	m.c.After(*arrival-m.c.Now, func() {
 		f, _, err := transport.DecodeFrame(frame)
 		check(err)
 		ev, err := replica.DecodeFrame(m.id, f)
@@ -172,14 +220,15 @@ func (m *Member) runJob(job replica.Job) {
 	var done bool
 	m.c.perform(func() {
 		var err error
+		m.c.step.job = true
 		done, err = job.Step()
 		check(err)
 		m.c.step.cost += jobStepCost
-	}, func() {
+	}, m.untilStop(func() {
 		if done {
 			m.post(replica.JobDoneEvent{Job: job})
 		} else {
 			m.runJob(job)
 		}
-	})
+	}))
 }

@@ -121,12 +121,17 @@ func newRun(t *testing.T, row row, place string) *run {
 		RoundTrip: cmp.Or(row.RoundTrip, 200*time.Microsecond), Config: replica.DefaultConfig(),
 	}
 	o.Config.SnapshotLogBytes = row.snapshotBytes
+	return startRun(t, o, row, place)
+}
+
+// startRun starts a cluster, and waits for its leader.
+func startRun(t *testing.T, o Options, row row, place string) *run {
 	r := &run{Cluster: New(o), t: t, row: row}
 	leads := func(m *Member) bool { return m.Core.Raft().Role() == raft.Leader }
 	r.await("a leader is elected", func() bool { return slices.ContainsFunc(r.Members, leads) })
 	leader := slices.IndexFunc(r.Members, leads)
 	r.byRole = slices.Concat(r.Members[leader:], r.Members[:leader])
-	r.busy = map[string][]*Member{atLeader: r.byRole[:1], atFollower: r.byRole[1:2], atAll: r.byRole}[place]
+	r.busy = map[string][]*Member{atLeader: r.byRole[:1], atFollower: r.byRole[1:min(2, o.Members)], atAll: r.byRole}[place]
 	return r
 }
 
@@ -218,7 +223,7 @@ func (r *run) takeP90() (p90 [][columns]time.Duration) {
 func (r *run) measure() string {
 	start := r.row.activity(r)
 	for _, m := range r.Members {
-		r.bystanders = append(r.bystanders, newBystander(m))
+		r.bystanders = append(r.bystanders, newBystander(m, probeInterval, leaseSeconds))
 	}
 	r.observe(400 * time.Millisecond)
 	unloaded := r.takeP90()
