@@ -340,11 +340,11 @@ type (
 		work int64
 		// bulk is the growth of Apply.netBulk since the last snapshot began.
 		bulk int64
-		// cost and highestCost are those of the commands applied since the last AppliedEvent, and completed
+		// cost is the cost of the commands applied since the last AppliedEvent (see [state.State.Cost]), and completed
 		// lists this member's requests that have completed since. A pointer keeps the event comparable.
-		cost, highestCost time.Duration
-		completed         *[]*Request
-		auth              *auth.View // as of Index
+		cost      time.Duration
+		completed *[]*Request
+		auth      *auth.View // as of Index
 	}
 	// DiskSpaceEvent reports how much disk space this member can use: the free space of the WAL's file system, plus the
 	// size of the member's WAL and snapshots. Bytes is 0 if that is unknown. A driver may send the event every few

@@ -189,8 +189,7 @@ func (a *Apply) report(out *Output) {
 	if completed := a.completed; len(completed) > 0 {
 		ev.completed, a.completed = &completed, nil
 	}
-	ev.cost, ev.highestCost = a.cost, a.state.TakeHighestCost()
-	a.cost = 0
+	ev.cost, a.cost = a.cost, 0
 	out.Events = append(out.Events, ev)
 }
 
@@ -236,8 +235,7 @@ func (a *Apply) apply(ev applyEvent, out *Output) {
 		}
 	}
 	_, costAfter := a.state.Cost()
-	a.unreported += ev.Bytes
-	a.cost += costAfter - costBefore
+	a.unreported, a.cost = a.unreported+ev.Bytes, a.cost+costAfter-costBefore
 	a.owe(ev.Bytes, a.state.Store().Changes()-changes)
 	a.signalLate()
 	a.compacting = true // checking is cheap when there is nothing to compact

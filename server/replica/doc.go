@@ -40,8 +40,8 @@
 // # Turns
 //
 // A write is proposed or forwarded only after it has been admitted. Each member bounds
-// the estimated cost of its admitted writes (package window), and its waiting clients take
-// turns by cost (turns.go). A member whose apply actor lags asks its peers to slow
+// the estimated cost of its admitted writes (window.go), and its waiting clients take
+// turns by cost (turns.go). A member whose apply actor lags asks its peers to pause
 // their busy clients (lag.go).
 //
 // # At-most-once execution

@@ -32,35 +32,23 @@ const (
 	estimatesCostMax = 100 * time.Millisecond
 )
 
-// estimateEventsMax bounds the events that wait for a busy apply actor.
-const estimateEventsMax = 64
-
-// askForEstimates sends an estimateEvent. While earlier events are in flight, it sends at most one event per tick, so a
-// write's estimate waits for only one long command.
-func (t *turns) askForEstimates(now uint64, out *Output) {
-	if len(t.unestimated) == 0 || t.estimating > 0 && t.askedAt == now || t.estimating == estimateEventsMax {
+// askForEstimates sends an estimateEvent, unless an earlier event is in flight.
+func (t *turns) askForEstimates(out *Output) {
+	if t.estimating || len(t.unestimated) == 0 {
 		return
 	}
 	var ev estimateEvent
 	for _, f := range t.unestimated {
 		asked := flowEstimate{flow: f}
 		for _, r := range f.waiting[:min(len(f.waiting), estimatesMax)] {
-			if !r.turn.estimated && !r.turn.asked {
-				r.turn.asked = true
+			if !r.turn.estimated {
 				asked.requests = append(asked.requests, r)
 			}
 		}
-		f.asking = false
-		if len(asked.requests) > 0 {
-			ev.Flows = append(ev.Flows, asked)
-		}
+		ev.Flows = append(ev.Flows, asked)
 	}
-	t.unestimated = nil
-	if len(ev.Flows) > 0 {
-		t.estimating++
-		t.askedAt = now
-		out.Events = append(out.Events, ev)
-	}
+	t.estimating, t.unestimated = true, nil
+	out.Events = append(out.Events, ev)
 }
 
 func (a *Apply) estimate(ev estimateEvent, out *Output) {
@@ -80,15 +68,13 @@ func (a *Apply) estimate(ev estimateEvent, out *Output) {
 // noteEstimates lets the flows of an answered event take turns again.
 func (c *Core) noteEstimates(ev estimateEvent) {
 	t := &c.turns
-	t.estimating--
+	t.estimating = false
 	for _, asked := range ev.Flows {
 		for i, cost := range asked.costs {
 			turn := &asked.requests[i].turn
 			turn.estimate, turn.estimated = cost, true
 		}
-		for _, r := range asked.requests {
-			r.turn.asked = false
-		}
+		asked.flow.asking = false
 		t.schedule(asked.flow)
 		c.admitModest(asked.flow)
 	}

@@ -1,10 +1,6 @@
 package replica
 
-import (
-	"time"
-
-	"github.com/holdfast-db/holdfast/server/internal/window"
-)
+import "time"
 
 // Flow is one client's share of a member's writes. A driver keeps a Flow for each client connection, and passes its
 // address in each [Request]. The zero value is ready for use. A Flow belongs to one [Replica], and must not be copied.
@@ -21,8 +17,6 @@ type Flow struct {
 	servedAt uint64
 	// estimated and actual are decaying sums over the applied writes whose cost depended on the stored data.
 	estimated, actual time.Duration
-	// last is the cost of the last such write.
-	last time.Duration
 
 	// large queues the client's large writes, once it has sent any (see flowOf).
 	large *Flow
@@ -37,33 +31,26 @@ type turn struct {
 	estimate  time.Duration
 	fixed     bool // the cost doesn't depend on the stored data
 	estimated bool // the cost is fixed, or the apply actor has estimated the cost
-	asked     bool // in an estimateEvent
 	// lane is nil until the write is admitted. laneMark and flowMark are the results of outstanding.add.
 	lane               *outstanding
-	laneMark, flowMark window.Amount
-	ticket             uint64 // from the window
+	laneMark, flowMark time.Duration
 	// cost is the actual cost, which the apply actor sets. It is 0 if the write wasn't applied.
 	cost time.Duration
 }
 
 // outstanding is the cost of writes that have been admitted and have not completed. Writes complete in the order of
 // their admission unless they are lost, so each completion also releases all earlier writes, as in TCP.
-type outstanding struct{ admitted, completed window.Amount }
+type outstanding struct{ admitted, completed time.Duration }
 
-func (o *outstanding) cost() time.Duration { return o.admitted.Cost - o.completed.Cost }
-func (o *outstanding) bytes() int64        { return o.admitted.Bytes - o.completed.Bytes }
+func (o *outstanding) cost() time.Duration { return o.admitted - o.completed }
 
 // add admits a write, and returns the mark to pass to release.
-func (o *outstanding) add(write window.Amount) (mark window.Amount) {
-	o.admitted = o.admitted.Plus(write)
+func (o *outstanding) add(cost time.Duration) (mark time.Duration) {
+	o.admitted += cost
 	return o.admitted
 }
 
-func (o *outstanding) release(mark window.Amount) {
-	if mark.Bytes > o.completed.Bytes {
-		o.completed = mark
-	}
-}
+func (o *outstanding) release(mark time.Duration) { o.completed = max(o.completed, mark) }
 
 // costOf returns the estimated cost of one of the flow's writes. An estimate that depends on the data is corrected by
 // the error of the flow's recent estimates: for example, a comparison of a range may end at the first key.
@@ -73,17 +60,12 @@ func (f *Flow) costOf(r *Request) time.Duration {
 	if t.fixed || f.estimated == 0 {
 		return t.estimate
 	}
-	corrected := time.Duration(float64(t.estimate) * float64(f.actual) / float64(f.estimated))
-	return min(max(corrected, t.estimate/overestimateMax), t.estimate+f.actual)
+	return min(max(scale(t.estimate, f.actual, f.estimated), t.estimate/overestimateMax), t.estimate+f.actual)
 }
 
 // learn compares an applied write's cost with its estimate.
 func (f *Flow) learn(t *turn) {
-	if t.fixed || t.cost == 0 {
-		return
-	}
-	f.last = t.cost
-	if t.estimated {
+	if !t.fixed && t.estimated && t.cost > 0 {
 		f.estimated, f.actual = f.estimated*3/4+t.estimate, f.actual*3/4+t.cost
 	}
 }
@@ -114,6 +96,3 @@ func (h *flowHeap) Pop() any {
 	*h = (*h)[:last]
 	return f
 }
-
-// entryBytes returns about the size of a write in a log entry, which is the unit of the window's bandwidth.
-func entryBytes(r *Request) int64 { return int64(len(r.Body) + len(r.Caller.Name) + 8) }

@@ -66,7 +66,6 @@ func (c *Core) splitForward(rs []*Request) [][]*Request {
 // forwarded queues or refuses the requests that a follower has forwarded.
 func (c *Core) forwarded(from raft.NodeID, f *forwardBatch) {
 	for _, it := range f.items {
-		c.turns.window.Received(len(it.body))
 		refuse := c.checkForwarded(it.kind, it.body)
 		id := state.RequestID{Member: uint64(from), Incarnation: f.incarnation, Boot: f.boot, Seq: it.seq}
 		switch {

@@ -57,10 +57,9 @@ func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 		if entries := ev.message.Entries; len(entries) == 1 {
 			c.noteSole(entries[0].Index, entries[0].Data)
 		}
-		c.turns.window.Received(applyBytes(ev.message.Entries))
 		c.node.Receive(*ev.message)
 	case ev.forward != nil && len(ev.forward.items) == 0:
-		c.noteLag(ev.from)
+		c.lag.notice(ev.from, c.now)
 	case ev.forward != nil:
 		c.forwarded(ev.from, ev.forward)
 	case ev.replies != nil && ev.replies.boot == c.origin.Boot:

@@ -3,7 +3,6 @@ package replica
 import (
 	"math"
 	"slices"
-	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -11,19 +10,18 @@ import (
 // lag keeps the members' apply actors together. Each member admits writes as fast as it applies them, so a member that
 // is only a little slower would fall further and further behind, and its clients would wait for that backlog.
 //
-// A voter whose committed entries wait for the apply actor therefore tells its peers at every tick. The notice is a
-// forward frame without requests, which releases before 0.7 ignore.
+// A voter whose committed entries wait for the apply actor therefore tells its peers at every tick, and the peers pause
+// their main lanes (see turns). The notice is a forward frame without requests, which older releases ignore.
 //
-// A slow minority must not slow the cluster much, so the peers only ease off for a follower (see window.Window.Pause).
-// For the leader, whose apply actor serves all renewals, the peers pause their main lanes (see turns).
+// A slow minority must not slow the cluster. A follower may keep a peer idle for a ninth of the time, plus a quarter of
+// an election timeout. If that isn't enough, or if the follower lags for half an election timeout without a break, the
+// peer ignores the follower until the follower has caught up. The leader has no such limit, because its apply actor
+// serves all renewals.
 type lag struct {
 	unapplied []committedEntries // oldest first
 	peers     []raft.NodeID      // empty on a learner
-	// until is the tick at which the last notice of any peer ends. The leader's notices have had no gap from the tick
-	// leaderSince to the tick leaderUntil.
-	until, leaderSince, leaderUntil uint64
-	// heldTicks counts the ticks at which writes have waited while a peer lagged.
-	heldTicks uint64
+	behind    []laggingPeer
+	heldTicks uint64 // the ticks at which writes have waited during a pause
 }
 
 // committedEntries are the entries of whose commit this member has learned within one tick.
@@ -32,9 +30,19 @@ type committedEntries struct {
 	tick uint64
 }
 
+type laggingPeer struct {
+	id    raft.NodeID
+	since uint64 // the tick since which the peer's notices have had no gap
+	until uint64 // the tick at which the peer's last notice ends
+	// debt grows by idleDebt for each tick in which the peer keeps this member idle, and falls by 1 in other ticks.
+	debt    int
+	ignored bool
+}
+
 const (
 	// noticeTicks is the life of a notice. The next notice arrives a tick later, but the members' ticks aren't aligned.
 	noticeTicks = 2
+	idleDebt    = 8
 	// unappliedMax bounds lag.unapplied. Later entries share its last element.
 	unappliedMax = 256
 )
@@ -53,13 +61,12 @@ func (l *lag) applied(index raft.Index) {
 	l.unapplied = slices.DeleteFunc(l.unapplied, func(e committedEntries) bool { return e.last <= index })
 }
 
-func (c *Config) ticksIn(d time.Duration) uint64 { return uint64(d.Microseconds() / c.TickMicros) }
-
-// lagsFrom returns the tick from which this member lags: an entry has waited for longer than full windows explain. A
-// single long command is no lag. Nor is a wait for the disk, because no peer could shorten that wait.
+// lagsFrom returns the tick from which this member lags. A single long command is no lag: later entries must wait behind
+// that command. A wait for the disk isn't either, because no pause would shorten that wait.
 func (c *Core) lagsFrom() uint64 {
 	if u := c.lag.unapplied; len(u) > 1 && c.applying() && !c.cfg.DisableAdmission {
-		return u[0].tick + c.cfg.ticksIn(c.turns.window.Target()) + noticeTicks
+		limit := 2*c.turns.window.base.get() + 2*queueTarget // more than the queue that full windows cause
+		return u[0].tick + uint64(max(limit.Microseconds()/c.cfg.TickMicros, 2))
 	}
 	return math.MaxUint64
 }
@@ -76,48 +83,54 @@ func (l *lag) setPeers(config *raft.Configuration, self raft.NodeID) {
 	}
 }
 
-// noteLag records a peer's notice.
-func (c *Core) noteLag(from raft.NodeID) {
-	l := &c.lag
-	l.until = c.now + noticeTicks
-	if from != c.leader {
-		return
+// notice records that a peer lags.
+func (l *lag) notice(from raft.NodeID, now uint64) {
+	i := slices.IndexFunc(l.behind, func(p laggingPeer) bool { return p.id == from })
+	if i < 0 {
+		i, l.behind = len(l.behind), append(l.behind, laggingPeer{id: from})
 	}
-	if c.now > l.leaderUntil {
-		l.leaderSince = c.now
+	if now > l.behind[i].until {
+		l.behind[i].since = now
 	}
-	l.leaderUntil = l.until
+	l.behind[i].until = now + noticeTicks
 }
 
-func (c *Core) peerLags() bool { return c.now < c.lag.until }
-
-// leaderLags reports whether the main lane must wait for the leader, because the leader is slower than this member. The
-// notices don't show that during a single long command, or while this member has a backlog too.
-func (c *Core) leaderLags() bool {
-	l := &c.lag
-	if c.now >= l.leaderUntil {
-		return false
+// pauses reports whether the main lane must wait for a peer.
+func (l *lag) pauses(now uint64) bool {
+	for _, p := range l.behind {
+		if now < p.until && !p.ignored {
+			return true
+		}
 	}
-	longest := c.cfg.ticksIn(c.turns.window.Longest())
-	return c.now-l.leaderSince >= longest && l.age(c.now) <= longest+noticeTicks
+	return false
 }
 
-// age returns for how many ticks the oldest unapplied entry has been committed.
-func (l *lag) age(now uint64) uint64 {
-	if len(l.unapplied) == 0 {
-		return 0
-	}
-	return now - l.unapplied[0].tick
-}
-
-// tickLag sends this member's notice.
+// tickLag sends this member's notice, and charges the peers that keep this member idle.
 func (c *Core) tickLag(out *Output) {
-	if c.peerLags() && c.turns.count > 0 {
-		c.lag.heldTicks++
+	l := &c.lag
+	if l.pauses(c.now) && c.turns.count > 0 {
+		l.heldTicks++
 	}
 	if c.now >= c.lagsFrom() {
-		for _, peer := range c.lag.peers {
+		for _, peer := range l.peers {
 			c.sendFrame(peer, appendForward(c.origin.Incarnation, c.origin.Boot, nil), out)
 		}
 	}
+	for i := range l.behind {
+		switch p := &l.behind[i]; {
+		case c.now > p.until:
+			p.debt--
+		case p.id == c.leader:
+			p.ignored = false
+		case p.ignored:
+		case c.now-p.since >= uint64(c.cfg.ElectionTicks/2):
+			p.ignored, p.debt = true, max(p.debt, c.cfg.ElectionTicks)
+		case !c.applying() && len(c.turns.ready) > 0:
+			p.debt += idleDebt
+			p.ignored = p.debt > idleDebt*c.cfg.ElectionTicks/4
+		default:
+			p.debt = max(p.debt-1, 0)
+		}
+	}
+	l.behind = slices.DeleteFunc(l.behind, func(p laggingPeer) bool { return p.debt < 0 })
 }

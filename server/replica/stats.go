@@ -23,7 +23,7 @@ func (c *Core) WriteTicks() uint64 {
 // Admission returns the cost that this member keeps in flight at most, the number of writes that wait for a turn, and
 // the number of ticks at which writes have waited while a peer lagged. Only the core's goroutine may call it.
 func (c *Core) Admission() (window time.Duration, waiting int, lagTicks uint64) {
-	return c.turns.window.Size().Cost, c.turns.count, c.lag.heldTicks
+	return c.turns.window.size, c.turns.count, c.lag.heldTicks
 }
 
 // NoRoom reports whether the disk is so full that the WAL has used half of its preallocated reserve, or that writes are

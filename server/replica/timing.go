@@ -2,7 +2,6 @@ package replica
 
 import (
 	"sync/atomic"
-	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -22,7 +21,7 @@ type Timing struct {
 // batchTime reads the clock once for a batch of events.
 func (c *Core) batchTime() int64 {
 	if c.clockRead == 0 {
-		c.clockRead = c.clock()
+		c.clockRead = c.turns.window.clock()
 	}
 	return c.clockRead
 }
@@ -38,26 +37,4 @@ func (c *Core) committedAt(index raft.Index) int64 {
 		}
 	}
 	return c.batchTime()
-}
-
-// timedWrite is the WAL write in flight, for as long as a commit may be waiting for that write. A disk that is slower
-// than the quorum's disks delays no client, and must not enlarge the window.
-type timedWrite struct {
-	last  raft.Index // 0 if no write is timed
-	bytes int
-	began int64 // microseconds
-}
-
-func (c *Core) beginTimedWrite(entries []raft.Entry) {
-	if n := len(entries); n > 0 && entries[n-1].Index > c.node.Commit() {
-		c.log.timed = timedWrite{last: entries[n-1].Index, bytes: applyBytes(entries), began: c.batchTime()}
-		c.turns.window.Writing(c.log.timed.bytes)
-	}
-}
-
-func (c *Core) endTimedWrite() {
-	if w := c.log.timed; w.last != 0 {
-		c.turns.window.Written(time.Duration(c.batchTime()-w.began)*time.Microsecond, w.bytes)
-		c.log.timed = timedWrite{}
-	}
 }

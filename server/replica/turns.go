@@ -6,13 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-db/holdfast/server/internal/window"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // turns decides when the writes of this member's clients are admitted, which means that they may be proposed or
 // forwarded. The log is applied in order, so every admitted write delays all later writes, reads and watch events.
-// A member therefore limits the cost of its writes between admission and apply (package window), and the other writes wait:
+// A member therefore limits the cost of its writes between admission and apply (window.go), and the other writes wait:
 //
 //	flow A ▮▮▮▮▮▮▮▮ ─┐ lowest finish  ┌ main lane ──┐
 //	flow B      ▮▮▮ ─┴─────time──────▶│             ├─▶ request ID ─▶ log ─▶ apply
@@ -25,7 +24,7 @@ import (
 // Invariants:
 //  1. A flow's writes are admitted in the order of their submission. A waiting write has no request ID.
 //  2. A flow with waiting writes is in flows. It is in ready if its first write is estimated, and otherwise
-//     in unestimated or in an estimateEvent in flight.
+//     in unestimated or in the estimateEvent in flight.
 type turns struct {
 	own          Flow // of the requests without a Flow
 	flows        []*Flow
@@ -34,21 +33,17 @@ type turns struct {
 	now          time.Duration // virtual time: the finish time of the last write that has had to wait
 
 	main, modest outstanding
-	window       *window.Window
+	window       window
 	pacing       bool   // the timer for a pacedEvent runs
 	movedAt      uint64 // tick of the last admission or completion in the main lane
 
 	estimator   state.Estimator
 	unestimated []*Flow
-	estimating  int    // the estimateEvents in flight
-	askedAt     uint64 // the tick of the last estimateEvent
+	estimating  bool // an estimateEvent is in flight
 }
 
 // modestCost is the most that a flow may have in flight in the modest lane: about fifty small puts, or 30 KiB.
 const modestCost = 250 * time.Microsecond
-
-// guessesMax bounds a flow's writes in flight whose cost is guessed from their predecessor's.
-const guessesMax = 4
 
 // largeWriteBytes is the size above which a write takes turns with its own client's smaller writes.
 const largeWriteBytes = 128 << 10
@@ -79,14 +74,13 @@ func (c *Core) awaitTurn(r *Request) {
 	f := t.flowOf(r)
 	r.turn.estimate, r.turn.fixed = t.estimator.Estimate(r.Body, nil)
 	r.turn.estimated = r.turn.fixed
-	cost, known := r.turn.estimate, r.turn.fixed
-	if !known && f.last > modestCost && f.inFlight.cost() > 0 && f.inFlight.cost() < guessesMax*f.last {
-		// An estimate would wait for the flow's previous long command, during which this command could commit.
-		cost, known = max(cost, f.last), true
-	}
-	switch lane := c.laneFor(f, cost); {
-	case known && len(f.waiting) == 0 && (lane == &t.modest || lane != nil && len(t.ready) == 0):
-		c.admit(r, lane, cost)
+	switch lane := c.laneFor(f, r.turn.estimate); {
+	case r.turn.fixed && len(f.waiting) == 0 && (lane == &t.modest || lane != nil && len(t.ready) == 0):
+		c.admit(r, lane, r.turn.estimate)
+	case t.count == 0 && t.main.cost() == 0 && !c.lag.pauses(c.now):
+		// One command is always admitted, so an estimate would only delay this command.
+		c.admit(r, &t.main, t.window.size/2)
+		t.window.beginBurst()
 	default:
 		f.waiting, f.bytes = append(f.waiting, r), f.bytes+requestBytes(r)
 		t.count, t.bytes = t.count+1, t.bytes+requestBytes(r)
@@ -95,8 +89,6 @@ func (c *Core) awaitTurn(r *Request) {
 		}
 		if len(f.waiting) == 1 {
 			f.start, f.servedAt = t.now, c.now
-		}
-		if f.heapAt == 0 {
 			t.schedule(f)
 		}
 	}
@@ -105,38 +97,20 @@ func (c *Core) awaitTurn(r *Request) {
 // laneFor returns the lane that has room for a flow's next write, or nil. An empty lane has room for any write.
 func (c *Core) laneFor(f *Flow, cost time.Duration) *outstanding {
 	switch t := &c.turns; {
-	case f.inFlight.cost()+cost <= modestCost && c.hasRoom(&t.modest, c.cfg.UncommittedBytesMax):
+	case f.inFlight.cost()+cost <= modestCost && t.modest.cost() < t.window.size:
 		return &t.modest
-	case c.mainIsOpen() && t.window.Pause(t.main.bytes() > 0, c.peerLags()) == 0:
+	case t.main.cost() < t.window.size && !c.lag.pauses(c.now) && t.window.pause(t.main.cost()) == 0:
 		return &t.main
 	}
 	return nil
 }
 
-// hasRoom reports whether a lane is below the window and a number of bytes. The lanes' bytes together fit into the
-// leader's backlog (backlogFactor).
-func (c *Core) hasRoom(lane *outstanding, bytes int) bool {
-	size := c.turns.window.Size()
-	return lane.cost() < size.Cost && lane.bytes() < min(size.Bytes, int64(bytes))
-}
-
-// mainIsOpen reports whether the main lane admits writes, apart from its pace.
-func (c *Core) mainIsOpen() bool {
-	t := &c.turns
-	draining := t.window.Draining() && t.main.bytes() > 0
-	return c.hasRoom(&t.main, 2*c.cfg.UncommittedBytesMax) && !draining && !c.leaderLags()
-}
-
 func (c *Core) admit(r *Request, lane *outstanding, cost time.Duration) {
 	t := &c.turns
-	write := window.Amount{Cost: cost, Bytes: entryBytes(r)}
-	r.turn.ticket = t.window.Admitted(write.Bytes, t.main.bytes())
-	r.turn.lane = lane
-	r.turn.laneMark = lane.add(write)
-	r.turn.flowMark = t.flowOf(r).inFlight.add(write)
+	t.window.admitted(r, t.main.cost()+t.modest.cost())
+	r.turn.lane, r.turn.laneMark, r.turn.flowMark = lane, lane.add(cost), t.flowOf(r).inFlight.add(cost)
 	if lane == &t.main {
-		t.window.Spend(write)
-		t.movedAt = c.now
+		t.window.burst, t.movedAt = t.window.burst+cost, c.now
 	}
 	c.enqueue(r)
 }
@@ -171,34 +145,17 @@ func (c *Core) takeTurns(out *Output) {
 		f := t.ready[0]
 		lane := c.laneFor(f, f.finish-f.start)
 		if lane == nil && t.main.cost() == 0 && c.overdue(f) && c.now-t.movedAt >= uint64(c.cfg.ElectionTicks) {
-			lane = &t.main // no lagging leader stops a client completely
+			lane = &t.main // no lagging peer stops a client completely
 		}
 		if lane == nil {
-			c.awaitRoom(out)
+			t.window.full = true
+			t.endPauseLater(out)
 			break
 		}
 		t.now = max(t.now, f.finish)
 		c.admitFirst(f, lane, f.finish)
 	}
-	c.admitLoneWrite()
-	t.askForEstimates(c.now, out)
-}
-
-// admitLoneWrite admits the only waiting write into an empty main lane. That lane has room for any write, so an estimate
-// would only cause a delay.
-func (c *Core) admitLoneWrite() {
-	t := &c.turns
-	if t.count != 1 || len(t.unestimated) != 1 || t.main.bytes() > 0 || c.leaderLags() {
-		return
-	}
-	f := t.unestimated[0]
-	if len(f.waiting) == 0 {
-		return
-	}
-	f.asking, t.unestimated = false, t.unestimated[:0]
-	f.finish = f.start + t.window.Size().Cost/2
-	c.admitFirst(f, &t.main, f.start)
-	t.window.EndBurst()
+	t.askForEstimates(out)
 }
 
 // admitFirst admits the first write of a ready flow. The flow's next write starts at the given virtual time.
@@ -224,22 +181,16 @@ func (c *Core) admitModest(f *Flow) {
 // overdue reports whether a flow has had no turn for an election timeout.
 func (c *Core) overdue(f *Flow) bool { return c.now-f.servedAt >= uint64(c.cfg.ElectionTicks) }
 
-// pacedEvent (core → core, by timer) reports that a pause of the main lane has elapsed (see window.Window.Pause).
+// pacedEvent (core → core, by timer) reports that a pause of the main lane has elapsed (see window.pause).
 type pacedEvent struct{}
 
 func (pacedEvent) actor() ActorID { return ToCore }
 
-// awaitRoom is called when the next write must wait. If only the pace holds that write, a timer ends the wait.
-func (c *Core) awaitRoom(out *Output) {
-	t := &c.turns
-	if !c.mainIsOpen() {
-		t.window.Held()
+func (t *turns) endPauseLater(out *Output) {
+	if t.pacing || t.main.cost() >= t.window.size {
 		return
 	}
-	if t.pacing {
-		return
-	}
-	if wait := t.window.Pause(t.main.bytes() > 0, c.peerLags()); wait > 0 {
+	if wait := t.window.pause(t.main.cost()); wait > 0 {
 		t.pacing = true
 		out.Timers = append(out.Timers, Timer{Micros: wait.Microseconds(), Event: pacedEvent{}})
 	}
@@ -262,7 +213,7 @@ func (c *Core) complete(r *Request) {
 	r.turn.lane.release(r.turn.laneMark)
 	f.inFlight.release(r.turn.flowMark)
 	f.learn(&r.turn)
-	t.window.Completed(r.turn.ticket, window.Amount{Cost: r.turn.cost, Bytes: entryBytes(r)})
+	t.window.completed(r)
 	if r.turn.lane == &t.main {
 		t.movedAt = c.now
 	}
@@ -272,26 +223,26 @@ func (c *Core) complete(r *Request) {
 func (t *turns) forgetInFlight() {
 	t.main.release(t.main.admitted)
 	t.modest.release(t.modest.admitted)
+	t.window.sample = sample{}
 }
 
 // tickTurns fails the waiting writes that can't succeed any more, and keeps lost writes from blocking the lanes. It also
 // moves overdue flows to the front: beside many busy flows, a long command's turn would come after its deadline.
 func (c *Core) tickTurns() {
 	t := &c.turns
-	t.window.Tick()
-	patience := c.readRetryTicks()
-	upToDate := c.lag.age(c.now) <= patience/4
+	patience, unapplied := c.readRetryTicks(), c.lag.unapplied
+	upToDate := len(unapplied) == 0 || c.now-unapplied[0].tick <= patience/4
 	if t.count > 0 && t.main.cost() > 0 && c.leader != 0 && len(c.writes.own) == 0 && upToDate && c.now-t.movedAt >= patience {
 		t.forgetInFlight()
 	}
 	// A write that is admitted just before its deadline times out anyway. If its whole flow did that, the flow would
 	// make no progress.
-	margin := min(uint64(2*t.window.Latency().Microseconds()/c.cfg.TickMicros), uint64(c.cfg.RequestTimeoutTicks/4))
+	margin := min(uint64(2*t.window.latency.Microseconds()/c.cfg.TickMicros), uint64(c.cfg.RequestTimeoutTicks/4))
 	for _, f := range t.flows {
 		c.dropEnded(f, margin)
 		c.admitModest(f)
-		if f.heapAt != 0 && c.overdue(f) {
-			f.start -= f.finish - t.ready[0].finish
+		if f.heapAt != 0 && f.finish > t.now && c.overdue(f) {
+			f.start -= f.finish - t.now
 			t.schedule(f)
 		}
 	}

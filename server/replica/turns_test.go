@@ -195,8 +195,8 @@ func TestWaitingWritesEnd(t *testing.T) {
 	}
 }
 
-// Busy clients slow down to one write per election timeout while the leader's apply actor lags. They never stop for a
-// follower. Modest clients wait for neither.
+// Busy clients wait for a member whose apply actor lags: briefly for a follower. For the leader they slow down
+// to one write per election timeout. Modest clients wait for neither.
 func TestPeersWaitForLaggingMember(t *testing.T) {
 	for _, leaderLags := range []bool{false, true} {
 		c := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTicks = 20 })
@@ -205,21 +205,21 @@ func TestPeersWaitForLaggingMember(t *testing.T) {
 			lagging, other = other, lagging
 		}
 		resume := lagging.stall(ToApply)
-		for range 8 {
+		for range 4 {
 			other.mustPut("k", "v")
 			c.tick(1)
 		}
 		var o outcomes
 		o.send(other, "busy", new(Flow), 1, putOf(1<<20))
 		o.send(other, "modest", new(Flow), 1, putOf(1))
-		c.settle()
-		if !slices.Contains(o.order, "modest") || slices.Contains(o.order, "busy") == leaderLags {
+		if c.tick(2); !slices.Equal(o.order, []string{"modest"}) {
 			t.Errorf("the leader lags: %t; replies at first: %v", leaderLags, o.order)
 		}
-		c.tick(10)
-		_, _, lagTicks := other.r.Core.Admission()
-		if slices.Contains(o.order, "busy") == leaderLags || (lagTicks > 0) != leaderLags {
-			t.Errorf("the leader lags: %t; after half an election timeout: replies %v, %d ticks of lag", leaderLags, o.order, lagTicks)
+		if c.tick(8); slices.Contains(o.order, "busy") == leaderLags {
+			t.Errorf("the leader lags: %t; replies after half an election timeout: %v", leaderLags, o.order)
+		}
+		if _, _, lagTicks := other.r.Core.Admission(); lagTicks == 0 {
+			t.Errorf("the leader lags: %t; the pause was not counted", leaderLags)
 		}
 		o.send(other, "revocation", new(Flow), 1, &state.LeaseRevokeRequest{ID: 1})
 		if c.settle(); !slices.Contains(o.order, "revocation") {
@@ -288,6 +288,32 @@ func TestDisabledAdmission(t *testing.T) {
 	}
 }
 
+// The window converges on a pipeline with a fixed latency and rate: the pipeline is full, and its queue is short.
+func TestWindowFollowsLatencyAndRate(t *testing.T) {
+	for _, base := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond} {
+		for _, speed := range []float64{0.2, 1, 5} {
+			var now time.Duration
+			w := newWindow(time.Hour, func() int64 { return now.Microseconds() })
+			round := func(cost, ahead time.Duration) {
+				first, rest := &Request{turn: turn{cost: time.Microsecond}}, &Request{turn: turn{cost: cost}}
+				w.admitted(first, ahead)
+				now += max(base, time.Duration(float64(cost)/speed))
+				w.completed(first)
+				w.completed(rest)
+				w.adjust(cost + time.Microsecond)
+			}
+			round(time.Microsecond, 0)
+			for range 200 {
+				w.full = true
+				round(w.size, w.size)
+			}
+			if queue := time.Duration(float64(w.size) / speed); queue < 2*base || queue > 2*base+2*queueTarget {
+				t.Errorf("latency %v, speed %v: the window holds %v of work", base, speed, queue)
+			}
+		}
+	}
+}
+
 // A command that follows changes to other users and roles succeeds. It still fails after a change to its own user's
 // password, applied or not, and after the loss of its permission.
 func TestOtherUsersChangesFailNoCommand(t *testing.T) {
@@ -338,6 +364,7 @@ func TestLongCommandIsNotStarved(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	l := c.leader()
 	l.holdEntries()
+	l.r.Core.turns.window.size, l.r.Core.turns.window.most = windowMin, windowMin
 	var o outcomes
 	for range 100 {
 		o.send(l, "busy", new(Flow), 200, putOf(4<<10))
@@ -363,5 +390,20 @@ func TestCorrectionIsBounded(t *testing.T) {
 	f.learn(&turn{estimated: true, estimate: time.Microsecond, cost: 40 * time.Millisecond})
 	if cost := f.costOf(&Request{turn: turn{estimate: 2 * time.Millisecond}}); cost > 42*time.Millisecond {
 		t.Errorf("the corrected estimate is %v", cost)
+	}
+}
+
+// Under other members' load, no write is free of a queue. A member still learns the latency to a new leader.
+func TestBaseLatencyRisesAfterLeaderChange(t *testing.T) {
+	var b baseLatency
+	b.measured(time.Millisecond)
+	for _, want := range []time.Duration{time.Millisecond, 100 * time.Millisecond} {
+		for range 20 {
+			b.bounded(100*time.Millisecond, 110*time.Millisecond)
+		}
+		if b.get() != want {
+			t.Errorf("the base latency is %v, want %v", b.get(), want)
+		}
+		b.doubt()
 	}
 }

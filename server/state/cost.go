@@ -24,13 +24,6 @@ func BytesCost(bytes int) time.Duration { return time.Duration(bytes) * byteCost
 // ranges count only at the member that awaits their result.
 func (s *State) Cost() (last, total time.Duration) { return s.lastCost, s.totalCost }
 
-// TakeHighestCost returns the highest cost of a command that has been applied since the last call.
-func (s *State) TakeHighestCost() time.Duration {
-	cost := s.highestCost
-	s.highestCost = 0
-	return cost
-}
-
 // countedCost converts the counters of changes and examined keys to a cost.
 func (s *State) countedCost() time.Duration {
 	return time.Duration(s.store.Changes())*changeCost + time.Duration(s.Work())*keyCost
@@ -43,7 +36,6 @@ func (s *State) noteCost(c *Encoded, body Body, r *Result, before time.Duration)
 		s.lastCost += rangesCost(body.(*mvcc.TxnRequest), r.Txn)
 	}
 	s.totalCost += s.lastCost
-	s.highestCost = max(s.highestCost, s.lastCost)
 }
 
 // rangesCost returns the cost of the ranges that a transaction has executed.

@@ -57,7 +57,6 @@ type State struct {
 	ahead lookahead
 
 	lastCost, totalCost time.Duration // see State.Cost
-	highestCost         time.Duration // see State.TakeHighestCost
 }
 
 // New returns the state before the first entry.

@@ -27,7 +27,7 @@ var loadMutants = []mutant{
 		{"server/replica/turns.go", "	if f == nil {\n", "	if f == nil || r != nil {\n"},
 	}, tests: timedTable, run: "TestTable/^small_puts/leader"},
 	{id: "162b", name: "writes are admitted without a limit on their cost", edits: []edit{
-		{"server/replica/turns.go", "case c.mainIsOpen() && t.window.Pause(t.main.bytes() > 0, c.peerLags()) == 0:", "default:"},
+		{"server/replica/turns.go", "case t.main.cost() < t.window.size && ", "case "},
 	}, tests: timedTable, run: "TestTable/^large_puts/leader"},
 	{id: "162c", name: "expiries are issued without regard to their cost", edits: []edit{
 		{"server/replica/apply_leases.go", " && a.expiry.debt < 0", ""},

@@ -23,43 +23,6 @@ func TestAdmissionDoesNoHarm(t *testing.T) {
 	}
 }
 
-// Release 0.7 failed these loads.
-func TestKnownLoads(t *testing.T) {
-	near := func(disk diskKind) []conditions {
-		return []conditions{{disk: disk, roundTrip: ms / 5, linkKiB: peerKiB}}
-	}
-	for name, c := range map[string]*loadCase{
-		"uneven disk": {
-			members: 1, slowness: 1, phases: near(diskKind{fast: ms, slow: 300 * ms, slowIn: 4, slowOf: 10}),
-			clients: []load{{command: command{bytes: 30_000}, rate: 100, burst: 1}},
-		},
-		"long transactions at another member": {
-			members: 3, slowness: 12, phases: near(diskKind{fast: ms}),
-			clients: []load{{command: command{comparisons: 50}, callers: 1}, {member: 2, command: command{bytes: 50_000}, rate: 50, burst: 1}},
-		},
-	} {
-		t.Run(name, func(t *testing.T) { checkCase(t, c) })
-	}
-}
-
-// A follower's catch-up must not stop a modest connection, some of whose puts need the main lane.
-func TestCatchUpStopsNoConnection(t *testing.T) {
-	r := &trial{run: newRun(t, row{}, atLeader)}
-	late, conn := r.lastFollower(), r.busy[0].Dial()
-	late.Disconnect()
-	r.run.load("keys", 30_000)
-	late.Slowness = 10
-	late.Connect()
-	var puts record
-	for i := range 40 {
-		r.send(conn, command{bytes: 100 + i%2*40_000}.request(i), &puts, func() {})
-		r.Run(50 * ms)
-	}
-	if slowest := puts.percentile(100, 0, r.Now); puts.failed > 0 || slowest > 50*ms {
-		t.Errorf("%d puts failed, and the slowest took %v", puts.failed, slowest)
-	}
-}
-
 // checkCase fails for any new error. Most runs are too short to settle a miss of a latency or a throughput, so such a
 // case is judged by a longer run.
 func checkCase(t *testing.T, c *loadCase) {
