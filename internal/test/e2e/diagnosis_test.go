@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -145,4 +146,14 @@ func TestEveryChangeOfLeaderHasAReason(t *testing.T) {
 func awaitRead(t *testing.T, m *proc.Member) {
 	t.Helper()
 	must(connect(t, m.ClientURL).Get(patient(t), "key"))(t)
+}
+
+// withEndpoints runs a command with one --endpoints for each endpoint.
+func withEndpoints(t *testing.T, line string, endpoints ...string) (stdout, stderr string, code int) {
+	cmd := exec.CommandContext(patient(t), serverBinary, words(line+" --endpoints="+strings.Join(endpoints, " --endpoints="))...)
+	var said strings.Builder
+	cmd.Env = toolEnv
+	cmd.Stderr = &said
+	out, _ := cmd.Output() // the code is returned
+	return string(out), said.String(), cmd.ProcessState.ExitCode()
 }

@@ -4,23 +4,12 @@ package e2e
 
 import (
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
-
-// withEndpoints runs a command with one --endpoints for each endpoint.
-func withEndpoints(t *testing.T, line string, endpoints ...string) (stdout, stderr string, code int) {
-	cmd := exec.CommandContext(patient(t), serverBinary, words(line+" --endpoints="+strings.Join(endpoints, " --endpoints="))...)
-	var said strings.Builder
-	cmd.Env = toolEnv
-	cmd.Stderr = &said
-	out, _ := cmd.Output() // the code is returned
-	return string(out), said.String(), cmd.ProcessState.ExitCode()
-}
 
 func TestRepeatedEndpointsStayInTheLastCluster(t *testing.T) {
 	needsHoldfastCommands(t)
