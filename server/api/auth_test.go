@@ -71,7 +71,7 @@ func TestAuthenticate(t *testing.T) {
 		refused(s, resp, err, c.want)
 		if err == nil {
 			prefix, index, _ := strings.Cut(resp.Token, ".")
-			if len(prefix) != 23 || index == "" {
+			if len(prefix) != 23+8 || index == "" { // the random letters and the date
 				t.Errorf("token %q", resp.Token)
 			}
 			_, err = s.svc.UserGet(as(resp.Token), &pb.AuthUserGetRequest{Name: c.name})
