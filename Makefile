@@ -47,6 +47,7 @@ FAILURES_ARGS ?=
 BYSTANDERS_ARGS ?=
 SCRIPTS_ARGS ?=
 COVERAGE_ARGS ?=
+MUTANTS_ARGS ?=
 MIX        ?=
 LOCAL_ARGS ?=
 SEEDS      ?= 1..5000
@@ -67,7 +68,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
 .PHONY: test-commands test-simulator test-others test-applications test-failures test-scripts scripts
 .PHONY: test-packages lint lint-sources check test-grpc-go test-32-bit test-browser race fuzz-short auth-fuzz examples typecheck platforms
-.PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
+.PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants mutants-generated torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
 .PHONY: admission applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
@@ -263,8 +264,11 @@ admission: ## simulate CASES=100 drawn loads from SEED=1, with and without admis
 experiments: ## regenerate the plots and tables of docs/lab/experiments.md
 	$(GO) run ./bench/figures -again -only experiments,quorums
 
-mutants: ## mutation testing: check that the simulator detects each injected bug (needs a clean commit; resumes)
+mutants: ## mutation testing: check that the simulator detects each written bug (needs a clean commit; resumes)
 	$(GO) run ./sim/mutants; code=$$?; $(GO) run ./sim/mutants -readme && exit $$code
+
+mutants-generated: ## mutation testing with mechanical bugs: dropped syncs, ignored disk errors and drawn guards (resumes); MUTANTS_ARGS='-seed 3' draws new guards
+	$(GO) run ./sim/mutants/generated $(MUTANTS_ARGS)
 
 labs: ## grade the production code, the empty workspace and wrong solutions in every lab; try sim --bug (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v ./course/internal/lab -labs

@@ -11,6 +11,7 @@ const readmeHead = `# Mutation testing
 
 A mutant is a known bug, injected into a copy of the source. A check or test that fails because of the bug kills the
 mutant; a survivor is a gap in the testing. [doc.go](doc.go) explains the tool, and the ~table_*.go~ files hold the edits.
+This page lists the written mutants. [Generated mutants](generated/README.md) measure the detection of mechanical bugs.
 
 ~~~sh
 make mutants              # run all mutants, and regenerate this page from results.ndjson

@@ -7,58 +7,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/internal/corpus"
 	"github.com/holdfast-db/holdfast/sim/internal/site"
-	"github.com/holdfast-db/holdfast/sim/operator"
 )
 
 const corpusHeading = "# Each line has the arguments of a run of holdfast sim. The coverage command's -search chooses the runs.\n"
-
-// play runs a line of the corpus, with all checks.
-func play(line string) error {
-	if text, ok := strings.CutPrefix(line, "operators "); ok {
-		sequence, err := operator.Parse(strings.Trim(text, "'"))
-		if err != nil {
-			return err
-		}
-		if f := new(operator.Runner).Run(sequence).Failure; f != nil {
-			return fmt.Errorf("%s: %s", f.Check, f.Text)
-		}
-		return nil
-	}
-	o, err := optionsOf(line)
-	if err != nil {
-		return err
-	}
-	if f := sim.Run(o).Failure; f != nil {
-		return f
-	}
-	return nil
-}
-
-func optionsOf(line string) (o sim.Options, err error) {
-	o.Porcupine = true
-	if name, ok := strings.CutPrefix(line, "--scenario "); ok {
-		text, found := sim.Story(name)
-		if !found {
-			file, err := os.ReadFile(name)
-			if err != nil {
-				return o, err
-			}
-			text = string(file)
-		}
-		o.Scenario, err = sim.ParseScenario(text)
-		return o, err
-	}
-	if _, faults, ok := strings.Cut(line, " --faults "); ok {
-		o.Faults = strings.Split(faults, ",")
-	}
-	_, err = fmt.Sscanf(line, "--seed %d", &o.Seed)
-	return o, cmp.Or(err, sim.CheckFaults(o.Faults))
-}
 
 // tally records the targets that runs have reached: executed blocks, and failed calls and stacks.
 type tally struct {
@@ -93,7 +49,7 @@ func (t *tally) try(line string) {
 			failed[stack], failed[s.Line+" "+operation] = true, true
 		}
 	}
-	err := play(line)
+	err := corpus.Play(line)
 	c := candidate{line, slices.Collect(maps.Keys(failed)), time.Since(began)}
 	for _, b := range t.blocks {
 		if *b.count != 0 {
@@ -129,11 +85,7 @@ func (t *tally) search(duration time.Duration, seed uint64, onlySites bool) {
 		if t.try(fmt.Sprintf("--seed %d --faults sites", seed)); onlySites {
 			continue
 		}
-		sequence := operator.Random(0, seed).String()
-		if seed%2 == 0 { // no random sequence has this setting and this action, so that seeds keep their meaning
-			sequence = strings.NewReplacer(":", " wal-dir:", "stop", "terminate").Replace(sequence)
-		}
-		t.try("operators '" + sequence + "'")
+		t.try(corpus.Operators(seed))
 		if seed%7 == 0 { // an ordinary seed takes several times as long
 			t.try(fmt.Sprint("--seed ", seed))
 		}

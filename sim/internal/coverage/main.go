@@ -5,7 +5,7 @@
 //	make sim-coverage COVERAGE_ARGS='-search 30m'    try new runs, and choose the corpus again
 //
 // The command first builds itself with an instrumented engine (instrument.go). source.go relates blocks to functions,
-// corpus.go plays and chooses runs, and report.go prints the result.
+// corpus.go tries and chooses runs, and report.go prints the result.
 package main
 
 import (
@@ -17,12 +17,13 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/sim/internal/corpus"
 )
 
 const home = "sim/internal/coverage"
 
 var (
-	corpusFile = flag.String("corpus", home+"/corpus.txt", "the list of runs")
+	corpusFile = flag.String("corpus", corpus.File, "the list of runs")
 	searchFor  = flag.Duration("search", 0, "try new runs for this long, and rewrite the corpus")
 	firstSeed  = flag.Uint64("seed", 1, "with -search: the first seed")
 	onlySites  = flag.Bool("sites", false, "with -search: try only runs with faults by site")
@@ -54,12 +55,12 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	corpus, err := readLines(*corpusFile)
+	lines, err := corpus.ReadLines(*corpusFile)
 	if err != nil {
 		return err
 	}
 	t := newTally(src)
-	for _, line := range corpus {
+	for _, line := range lines {
 		t.try(line)
 	}
 	if *searchFor > 0 {
@@ -71,15 +72,4 @@ func run() error {
 		err = errors.Join(err, fmt.Errorf("%d runs failed; their commands are listed above", t.failures))
 	}
 	return err
-}
-
-// readLines returns the lines of a file, without comments and empty lines.
-func readLines(name string) (lines []string, err error) {
-	text, err := os.ReadFile(name)
-	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
-			lines = append(lines, line)
-		}
-	}
-	return lines, err
 }

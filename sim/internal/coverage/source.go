@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-db/holdfast/sim/internal/corpus"
 )
 
 // source lists the targets in the engine's code.
@@ -30,7 +32,7 @@ var diskCall = regexp.MustCompile(`\b(?:fs|FS)\.(Create|Rename|Remove)$|\.(Mkdir
 
 // readExclusions returns a key, "FILE FUNCTION", for each excluded function.
 func readExclusions() (map[string]bool, error) {
-	lines, err := readLines(home + "/exclusions.txt")
+	lines, err := corpus.ReadLines(home + "/exclusions.txt")
 	keys := map[string]bool{}
 	for _, line := range lines {
 		words := strings.Fields(line)

@@ -1,0 +1,46 @@
+package specimen
+
+import (
+	"testing"
+
+	"github.com/holdfast-db/holdfast/vfs"
+)
+
+// fakeFS counts only the syncs of directories.
+type fakeFS struct {
+	vfs.FS
+	createErr error
+	syncs     int
+}
+
+type fakeFile struct{ vfs.File }
+
+func (*fakeFS) Remove(string) error                { return nil }
+func (fs *fakeFS) Create(string) (vfs.File, error) { return fakeFile{}, fs.createErr }
+func (fs *fakeFS) SyncDir(string) error            { fs.syncs++; return nil }
+func (fakeFile) SyncData() error                   { return nil }
+func (fakeFile) Close() error                      { return nil }
+
+func TestSave(t *testing.T) {
+	fs := &fakeFS{}
+	if err := save(fs, "a"); err != nil || fs.syncs != 1 {
+		t.Fatal(err, fs.syncs)
+	}
+}
+
+func TestNameIsTaken(t *testing.T) {
+	if save(&fakeFS{createErr: vfs.ErrExist}, "a") == nil {
+		t.Fatal("no error")
+	}
+}
+
+func TestCount(t *testing.T) {
+	if n := count(3); n != 3 {
+		t.Fatal(n)
+	}
+}
+
+// A test that fails without a mutant must kill no mutant.
+func TestBroken(t *testing.T) {
+	t.Fatal(save(&fakeFS{}, "a"))
+}
