@@ -62,6 +62,7 @@ func (n *Node) replaceDisk(with *diskCopy, outage int64) {
 	n.checker.loseDisk()
 	n.fs, n.checker.shadow, n.incarnation, n.checker.setAside, n.checker.disks.released = with.fs, with.shadow, with.incarnation, with.setAside, with.released
 	n.damage.oldDisk, n.checker.waitedWith, n.force, n.damage.scattered, n.disk.unproven = nil, nil, forceUnset, false, proofThere
+	n.checker.names = nameRecord{}
 	n.attachInjector()
 	n.damage.markDamaged()
 	n.w.faults.restartAfter(n, max(1, outage))

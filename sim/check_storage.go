@@ -41,6 +41,11 @@ func (ck *nodeChecker) checkStarted(s *recovery.Started) {
 	if n.damage.oldDisk != nil && n.damage.oldDisk.nonce == 0 {
 		ck.findWitnesses()
 	}
+	ck.checkSnapshotsExplained()
+	ck.checkStartNames()
+	if repaired || s.Rejoined || n.w.cuts.draw.Percent(startCutPercent) {
+		ck.checkPowerCut("at the end of the start")
+	}
 }
 
 // rejoined checks and records that the cluster has readmitted the member with a new, empty log.
@@ -51,6 +56,7 @@ func (ck *nodeChecker) rejoined() {
 	ck.shadow.init()
 	ck.disks.released, n.damage.oldDisk, n.damage.memory = len(ck.disks.lost), nil, memorySound
 	n.disk.unproven = proofThere
+	ck.misled = false
 	n.damage.markRepaired()
 	n.w.count.add("members taken in again")
 }
@@ -82,7 +88,7 @@ func (ck *nodeChecker) checkRecovered(repaired bool) {
 	var tried []string
 	for i := range outcomes {
 		o := &outcomes[i]
-		if ck.matches(o, found) {
+		if o.matches(node, found) {
 			if len(ck.shadow.inflight) > 0 && i > 0 {
 				w.count.add("unfinished writes found whole")
 			} else if len(ck.shadow.inflight) > 0 {
@@ -94,8 +100,9 @@ func (ck *nodeChecker) checkRecovered(repaired bool) {
 		}
 		tried = append(tried, o.text())
 	}
-	switch {
-	case ck.installed(found):
+	switch after, installed := ck.afterInstallation(n.rep, found); {
+	case installed:
+		ck.shadow = after
 	case n.disk.unproven != proofThere && ck.shadow.keeps(found):
 		// The disk lost the newest write before any later write recorded that it had been synced.
 		// Recovery can't tell that from a torn write (docs/reference/log-format.md, recovery step 6). Only entries
@@ -118,14 +125,15 @@ func (ck *nodeChecker) checkRecovered(repaired bool) {
 	}
 }
 
-func (ck *nodeChecker) matches(o *shadow, found raft.Status) bool {
+// matches reports whether a recovered node, whose status is found, has the state o.
+func (o *shadow) matches(node *raft.Node, found raft.Status) bool {
 	// Compare the last entry's term even if the log is empty: a snapshot can replace a log that ends at the same
 	// index.
-	if found.Term != o.hard.Term || found.Vote != o.hard.Vote || endOf(raftOf(ck.n.rep)) != o.end() {
+	if found.Term != o.hard.Term || found.Vote != o.hard.Vote || endOf(node) != o.end() {
 		return false
 	}
 	for i := max(found.First, o.base.Index+1); i <= found.Last; i++ {
-		term, ok := termAt(raftOf(ck.n.rep), i)
+		term, ok := termAt(node, i)
 		if !ok || term != o.log[i-o.base.Index-1].term {
 			return false
 		}
@@ -133,26 +141,21 @@ func (ck *nodeChecker) matches(o *shadow, found raft.Status) bool {
 	return true
 }
 
-// installed reports whether recovery has finished an interrupted snapshot installation (docs/reference/log-format.md, recovery
-// steps 9 and 10). The sign is an empty log that starts right after the member's snapshot, beyond the last entry
-// that the simulator saw become durable. In that case installed updates ck.shadow, the simulator's record of the
-// member's durable state. A snapshot from a later term advances the term and clears the vote.
-func (ck *nodeChecker) installed(found raft.Status) bool {
-	applied := raft.Index(stateOf(ck.n.rep).AppliedIndex())
+// afterInstallation reports whether the recovery of r has finished an interrupted snapshot installation
+// (docs/reference/log-format.md, recovery steps 9 and 10), and returns the resulting durable state. The sign is an empty
+// log that starts right after the member's snapshot, beyond the last entry that the simulator saw become durable. A
+// snapshot from a later term advances the term and clears the vote.
+func (ck *nodeChecker) afterInstallation(r *replica.Replica, found raft.Status) (after shadow, installed bool) {
+	applied := raft.Index(stateOf(r).AppliedIndex())
 	log := ck.n.w.oracle.log
 	if found.Last != applied || found.First != found.Last+1 || applied <= ck.shadow.last() || int(applied) > len(log) {
-		return false
+		return shadow{}, false
 	}
 	last, hard := raft.EntryID{Index: applied, Term: log[applied-1].term}, ck.shadow.hard
 	if last.Term > hard.Term {
 		hard.Term, hard.Vote = last.Term, 0
 	}
-	if found.Term != hard.Term || found.Vote != hard.Vote {
-		return false
-	}
-	ck.shadow.base, ck.shadow.hard = last, hard
-	ck.shadow.log, ck.shadow.inflight = nil, nil
-	return true
+	return shadow{base: last, hard: hard}, found.Term == hard.Term && found.Vote == hard.Vote
 }
 
 // superHeld returns the version number of the newest durable superblock (the WAL's metadata file), for

@@ -41,6 +41,8 @@ var guarantees = []struct {
 	{"S1 ", rule{"A member must find everything that it has synced when it restarts, report damage to its disk, and exit only after a fault. The other members rely on its votes and acknowledgements.", "Figure 2", "wal/doc.go"}},
 	{"S2 ", rule{"A member must send only valid messages, and reject data that was corrupted on its way.", "", "sim/network.go"}},
 	{"S3 ", rule{"A member must not retry a failed sync. The retry can succeed without writing the data, and the member would then acknowledge entries that are not on its disk.", "", "wal/doc.go"}},
+	{"S4 ", rule{"A member may need a repair or a rejoin only after its disk was damaged. Otherwise the member has lost data itself, and the same bug can strike every member.", "", "internal/member/recovery/doc.go"}},
+	{"S", rule{"A power loss at any moment must keep everything that a member relies on. A file must be synced before it gets its final name, and its directory before the member reports success.", "", "wal/doc.go"}},
 	{"P", rule{"Every decision of a batching policy must be within its range.", "", "sim/policy.go"}},
 	{"V3 ", rule{"Only a candidate may start a term. With pre-vote, it first needs the pre-votes of a majority, or a leadership transfer.", "thesis §9.6", "raft/election.go"}},
 	{"V4 ", rule{"A member's use of memory, disk and messages must stay within fixed bounds.", "", "sim/check_bounds.go"}},

@@ -22,6 +22,12 @@ type nodeChecker struct {
 	cutFor raft.EntryID
 	// unread identifies the snapshot that this process knows to be unreadable, until a new snapshot is written.
 	unread raft.EntryID
+	// misled is set from a request to rejoin after a failed read until the rejoin. The request may take effect although
+	// the disk has become readable.
+	misled bool
+	names  nameRecord
+	// reacting is positive during the first changes to the disk after a failed change.
+	reacting int
 
 	// Raft.
 	answered  [maxMembers + 1]answers // the member's latest responses to each peer

@@ -145,6 +145,7 @@ func (w *World) runAndJudge(o Options) (r Result) {
 		if p := recover(); p != nil {
 			w.caught(p)
 		}
+		w.reportLatentFault()
 		r = w.result()
 	}()
 	if o.Trace != nil && !o.TraceJSON {
@@ -199,7 +200,7 @@ func (w *World) result() Result {
 			r.Hash, r.Events, r.Virtual = w.failed.hash, w.failed.events, w.failure.At
 		}
 		r.Class = w.failure.Class
-		r.Recent = w.trace.recent.list()
+		r.Recent = w.recentEvents()
 		if w.program != nil {
 			r.calls = w.program.calls.list()
 		}

@@ -42,6 +42,8 @@ var sentences = []struct{ check, text string }{
 	{"S1 ", "A member did not store or recover its data correctly."},
 	{"S2 ", "A member sent or accepted invalid data."},
 	{"S3 ", "A member retried a failed sync."},
+	{"S4 ", "A member lost data although its disk was not damaged."},
+	{"S", "A member relied on data that a power loss could have erased."},
 	{"V2 ", "The cluster did not keep a working leader although a majority was connected."},
 	{"V3 ", "A term began without a proper election."},
 	{"V4 ", "The cluster's use of memory, disk or messages exceeded its bound."},

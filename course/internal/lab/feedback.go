@@ -58,6 +58,8 @@ var invariantHarms = []harm{
 	{"S1 ", "a member stopped without a fault, or misjudged which data on its disk is durable"},
 	{"S2 ", "a member sent or accepted an invalid message or entry"},
 	{"S3 ", "a member trusted a file after its sync had failed, so it can lose acknowledged writes"},
+	{"S4 ", "a member needed its peers to replace data although its disk was healthy, so it can lose acknowledged writes"},
+	{"S", "a member relied on data that a power loss could have erased, so it can lose acknowledged writes"},
 	{"P1 ", "the batching policy made an invalid decision"},
 	{"V1 a leader looks further back", "a leader repeated a rejected probe, so the follower never catches up"},
 	{"V1 a member that is to take over", "a leader sent TimeoutNow to a follower that lacks entries, so that follower loses the election"},

@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"fmt"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+)
+
+// Checks S4 to S7 detect latent faults: a loss that a repair would hide, or a loss that only a power failure at the right
+// moment would cause. The run continues after such a finding, and reports the finding only if no other check fails. A bug
+// that does visible harm is therefore reported by that harm. These checks have their own random stream and perform no
+// operation on a member's disk, so they don't change the run.
+
+// latentFault is the first finding of these checks, and the events that preceded it.
+type latentFault struct {
+	Failure
+	recent []string
+}
+
+// seeksLatentFaults reports whether the checks apply. Members that skip syncs or omit a rule promise less than the
+// checks require.
+func (w *World) seeksLatentFaults() bool { return w.latent == nil && !w.promisesLess }
+
+// latent records a violation of a safety property, without ending the run.
+func (ck *nodeChecker) latent(check, format string, args ...any) {
+	w := ck.n.w
+	if !w.seeksLatentFaults() {
+		return
+	}
+	w.latent = &latentFault{
+		Failure: Failure{Class: Unsafe, Check: check, At: w.now, Node: uint8(ck.n.id), Text: fmt.Sprintf(format, args...)},
+		recent:  w.trace.recent.list(),
+	}
+}
+
+// reportLatentFault fails a finished run that has a finding and no other failure.
+func (w *World) reportLatentFault() {
+	if w.failure == nil && w.latent != nil {
+		w.failure = &w.latent.Failure
+		w.observer.checkFailed(w.failure)
+	}
+}
+
+// recentEvents returns the events before the run's failure.
+func (w *World) recentEvents() []string {
+	if w.latent != nil && w.failure == &w.latent.Failure {
+		return w.latent.recent
+	}
+	return w.trace.recent.list()
+}
+
+// inspectBefore makes the checks that are due before a disk operation. The injector holds the disk's lock, so the checks
+// run in the fault's Wait.
+func (ck *nodeChecker) inspectBefore(op disk.Op, f *disk.Fault) {
+	if !op.Kind.Changes() || ck.n.disk.hit || !ck.n.w.seeksLatentFaults() {
+		return
+	}
+	renames, cuts := op.Kind == disk.OpRename && f.Err == nil, ck.n.w.cuts.due(ck.n, op)
+	if !renames && !cuts {
+		return
+	}
+	wait := f.Wait
+	f.Wait = func() error {
+		if renames {
+			ck.checkRenamed(op)
+		}
+		if cuts {
+			ck.checkPowerCut(fmt.Sprint("before operation ", op))
+		}
+		if wait == nil {
+			return nil
+		}
+		return wait()
+	}
+}
+
+// noteOperation records a completed disk operation.
+func (ck *nodeChecker) noteOperation(op disk.Op, err error) {
+	ck.names.note(op, err, ck.n.life)
+	ck.noteReaction(op, err)
+	if ck.n.disk.misread && op.NewName == dataDir+"/readmission.json" {
+		ck.misled = true
+	}
+}
+
+const checkExplained = "S4 only injected damage is repaired"
+
+// checkRepairExplained checks that a member that asks its peers for a repair or a rejoin has a reason (property S4).
+// Otherwise the member's own code has lost data, and the peers would hide that loss.
+func (ck *nodeChecker) checkRepairExplained() {
+	n := ck.n
+	// A machine that has never run the member has no data to lose.
+	if !n.damage.present && !n.disk.misread && !ck.misled && n.incarnation != 0 {
+		ck.latent(checkExplained, "n%d needs a repair or a rejoin, but its disk has no injected damage and no read has failed; its durable state was %s", n.id, ck.shadow.text())
+	}
+}
+
+// checkSnapshotsExplained checks that a start skips a snapshot only after injected damage (property S4). A repair leaves
+// a damaged snapshot in place, so earlier damage counts too.
+func (ck *nodeChecker) checkSnapshotsExplained() {
+	n := ck.n
+	if damaged := n.rep.DamagedSnapshots(); len(damaged) > 0 && !n.damage.ever && !n.disk.misread {
+		ck.latent(checkExplained, "n%d skips a snapshot, but its disk has no injected damage and no read has failed: %v", n.id, damaged[0])
+	}
+}
