@@ -6,25 +6,29 @@ BIN    := bin
 # A build with this profile is faster, but shares no build cache with the tests.
 PROFILE := cmd/holdfast/cpu.pgo
 
-# Each package is in one of six groups. A new package is in RACE unless it is listed here. make test runs PLAIN and
-# parts of RACE and SPLIT. make check adds RACE and COMMANDS.
+# Each package is in one of seven groups. A new package is in RACE unless it is listed here. make test runs PLAIN and
+# parts of RACE, SPLIT and TIMED. make check adds RACE and COMMANDS.
 # RACE: packages that start goroutines, with the race detector. It needs a second build of every dependency, so make test
 # runs only RACE_CORE, without the detector.
-RACE   = $(filter-out $(PLAIN) $(COMMANDS) $(SPLIT) $(TOOLS) $(FRESH),$(call packages,./...))
+RACE   = $(filter-out $(PLAIN) $(COMMANDS) $(SPLIT) $(TIMED) $(TOOLS) $(FRESH),$(call packages,./...))
 RACE_CORE = ./snapshot ./server/state ./transport/tcp ./linearizability
-# COMMANDS: operators' commands.
+# COMMANDS: operators' commands. COMMANDS_RACE start goroutines.
 COMMANDS = $(call packages,./cmd/... ./ctl/...)
+COMMANDS_RACE = $(addprefix ./ctl/internal/,access admin archive backup console coordination diagnose keys keyspace serve)
 # PLAIN: packages that start no goroutine. The CONCURRENT tests of MIXED do, and run like RACE.
-PLAIN  = $(call packages,$(MIXED) ./raft/... ./transport ./vfs ./sim/internal/... ./internal/member/... ./internal/web/... \
+PLAIN  = $(filter-out $(TIMED),$(call packages,$(MIXED) ./raft/... ./transport ./vfs ./sim/internal/... ./internal/member/... ./internal/web/... \
 	$(addprefix ./server/,auth batch interchange options replica token internal/datadir internal/sorted internal/statehash) \
-	$(addprefix ./internal/,disk base/offheap base/periodic base/pki base/textfile testbed/checkout testbed/mvccmodel testbed/proc))
+	$(addprefix ./internal/,disk base/offheap base/periodic base/pki base/textfile testbed/checkout testbed/mvccmodel testbed/proc)))
 MIXED  = ./mvcc ./wal
 CONCURRENT = ViewsBesideWriter|OpenReadsAhead
 # SPLIT: make test runs the FIRST_TIER tests of these packages, and make test-full runs the others.
 SPLIT  = ./sim ./sim/operator ./internal/test/e2e
 FIRST_TIER = Scenarios|RecoveryScenarios|SameSeedSameHash|Named|ScenariosOnThreeMembers|KillKeepsAcknowledged|WatchAndLeaseSurviveLeaderKill
+# TIMED: simulations of busy clients. make test runs TIMED_SAMPLE, and make test-full runs the others.
+TIMED  = ./sim/internal/timed
+TIMED_SAMPLE = '^TestTable$$/^(comparisons|range_deletes)$$/^all$$'
 # TOOLS: the laboratory's commands, the benchmarks, the course and the proxy. TOOLS_RACE start goroutines.
-TOOLS  = $(filter-out $(PLAIN) $(SPLIT) $(FRESH),$(call packages,./sim/... ./course/... ./bench/... ./linearizability/historycmd/... ./internal/laboratory/... ./server/grpcproxy))
+TOOLS  = $(filter-out $(PLAIN) $(SPLIT) $(TIMED) $(FRESH),$(call packages,./sim/... ./course/... ./bench/... ./linearizability/historycmd/... ./internal/laboratory/... ./server/grpcproxy))
 TOOLS_RACE = $(addprefix ./bench/internal/,fsync grpcclient harness load local policybench replbench walbench) ./internal/laboratory/runlimit ./server/grpcproxy
 # FRESH: tests that build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
 FRESH  = $(filter-out $(SPLIT),$(call packages,./internal/test/... ./sim/torturecmd/internal/torture/...))
@@ -33,10 +37,12 @@ FRESH  = $(filter-out $(SPLIT),$(call packages,./internal/test/... ./sim/torture
 TEST   = $(GO) test -vet=off -timeout 40m '-toolexec=env GOGC=400' $(TEST_FLAGS)
 # By default the race detector maps the shadow memory of each large allocation again, which costs a page fault per page.
 TEST_RACE = GORACE='atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824' $(TEST) -race
+# Within make test-full, a command that follows $(call step,NAME) is timed, and its failure is reported at the end.
+step     = $(if $(STEP_RESULTS),'$(CURDIR)/.ci/step' $(1))
 named    = '^Test($(1))$$'
 packages = $(subst github.com/holdfast-db/holdfast,.,$(shell $(GO) list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1)))
 
-# Parameters, given as `make torture FOR=1m`.
+# Parameters, given as `make torture FOR=1m`. Declare each with ?=, so that make test-long keeps it from the checks.
 TEST_FLAGS ?=
 FOR        ?= 10m
 TORTURE_ARGS ?=
@@ -60,12 +66,17 @@ BENCH_ARGS ?=
 CONFORMANCE ?=
 ROWS       ?= quick
 FIGURES    ?=
+CHECKS     ?=
+AGAIN      ?=
+CASES      ?=
+DEPTH      ?=
 # bench/peers only pins tools, and vet fails in a module without packages.
 MODULES    ?= $(filter-out ./bench/peers,$(patsubst %/go.mod,%,$(shell find . -name go.mod -not -path '*/testdata/*' -not -path '*/node_modules/*' -not -path './bin/*' | sort)))
 PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 windows/amd64
 
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
+.PHONY: test-long test-steps test-servers test-background test-modules lint-format
 .PHONY: test-commands test-simulator test-others test-applications test-failures test-scripts scripts
 .PHONY: test-packages lint lint-sources check test-grpc-go test-32-bit test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants mutants-generated torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
@@ -115,43 +126,70 @@ clean: ## remove bin/
 ##@ Test
 
 test: test-quick ## the engine's unit tests, scenarios, some seeds and a real cluster
-	$(TEST) -count=1 -run $(call named,$(FIRST_TIER)) ./internal/test/e2e -etcd=false
+	$(call step,cluster) $(TEST) -count=1 -run $(call named,$(FIRST_TIER)) ./internal/test/e2e -etcd=false
 
-test-full: test ## make test, then all other tests: the race detector, 200 seeds, mutants, real processes, releases, the manual, etcd's clients, a browser
-	$(MAKE) -j 2 test-race test-commands test-others test-simulator
-	$(MAKE) conformance CONFORMANCE="-minimal -run '^(TestKVPut|TestKVDelete|TestTxnSucc|TestLeaseGrantTimeToLive|TestUserList|TestAuthEnable|TestMemberList)'"
-	$(GO) run -C internal/test/conformance . -suite integration
-	$(MAKE) test-browser
-	$(MAKE) test-applications
-	$(MAKE) test-failures
-	$(MAKE) test-scripts
+test-full: ## make test, then every package's tests, the race detector, and samples of the long checks; continues after a failure
+	@.ci/step test-full $(MAKE) test-steps
 
 test-quick: ## the part of make test that needs no server process
-	$(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN) $(RACE_CORE)
-	$(TEST) -run $(call named,$(FIRST_TIER)) ./sim ./sim/operator
+	$(call step,units) $(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN) $(RACE_CORE)
+	$(call step,scenarios) $(TEST) -run $(call named,$(FIRST_TIER)) ./sim ./sim/operator
+	$(call step,timed-sample) $(TEST) -run $(TIMED_SAMPLE) $(TIMED)
+
+# Two sequences of steps run side by side. The last three steps depend on timeouts, so no test runs beside them.
+test-steps: test
+	$(MAKE) -j 2 test-servers test-background
+	$(call step,applications) $(MAKE) test-applications
+	$(call step,failures) $(MAKE) test-failures
+	$(call step,scripts) $(MAKE) test-scripts
+
+test-servers:
+	$(MAKE) test-commands
+	$(MAKE) test-others
+	$(call step,browser) $(MAKE) test-browser
+	$(call step,grpc-check) $(MAKE) grpc-check
+	$(call step,conformance) $(MAKE) conformance CONFORMANCE="-minimal -run '^(TestKVPut|TestKVDelete|TestTxnSucc|TestLeaseGrantTimeToLive|TestUserList|TestAuthEnable|TestMemberList)'"
+	$(call step,integration) $(GO) run -C internal/test/conformance . -suite integration
+
+test-background:
+	$(MAKE) test-race
+	$(MAKE) test-simulator
+	nice -n 19 $(MAKE) test-modules
 
 test-commands:
-	$(TEST) $(COMMANDS)
+	$(call step,commands) $(TEST) $(filter-out $(COMMANDS_RACE),$(COMMANDS))
+	$(call step,race-commands) $(TEST_RACE) $(COMMANDS_RACE)
 
 test-race:
-	$(TEST_RACE) -skip $(not_rpc) ./server
-	$(TEST_RACE) $(filter-out ./server,$(RACE))
-	$(TEST_RACE) -run $(call named,$(CONCURRENT)) $(MIXED)
+	$(call step,race-server) $(TEST_RACE) -skip $(not_rpc) ./server
+	$(call step,race-packages) $(TEST_RACE) $(filter-out ./server,$(RACE))
+	$(call step,race-storage) $(TEST_RACE) -run $(call named,$(CONCURRENT)) $(MIXED)
 
 # Tests of servers often wait, and the simulator only computes, so the simulator runs beside them at a lower priority.
-test-simulator: test-grpc-go test-32-bit
-	nice -n 7 $(GO) run ./sim/mutants -quick
-	nice -n 7 $(MAKE) sim-coverage
-	cd sim/consensus/etcdraft && nice -n 7 $(TEST) .
-	nice -n 7 $(TEST) -skip $(call named,$(FIRST_TIER)) ./sim ./sim/operator
+test-simulator:
+	$(call step,grpc-go) $(MAKE) test-grpc-go
+	$(call step,32-bit) $(MAKE) test-32-bit
+	$(call step,mutants) nice -n 7 $(GO) run ./sim/mutants -quick
+	$(call step,sim-coverage) nice -n 7 $(MAKE) sim-coverage
+	cd sim/consensus/etcdraft && $(call step,etcdraft) nice -n 7 $(TEST) .
+	$(call step,simulator) nice -n 7 $(TEST) -skip $(call named,$(FIRST_TIER)) ./sim ./sim/operator
+	$(call step,timed) nice -n 7 $(TEST) -skip $(TIMED_SAMPLE) $(TIMED)
+	$(call step,admission) nice -n 7 $(MAKE) admission CASES=100
 
 test-others:
-	$(TEST) -count=1 -skip $(call named,$(FIRST_TIER)) ./internal/test/e2e
-	HOLDFAST_CLIENTS=available $(TEST) -count=1 -p 3 $(FRESH)
-	$(TEST_RACE) -run $(not_rpc) ./server
-	$(TEST_RACE) $(TOOLS_RACE)
-	$(TEST) $(filter-out $(TOOLS_RACE),$(TOOLS))
-	cd internal/test/conformance && $(TEST) .
+	$(call step,e2e) $(TEST) -count=1 -skip $(call named,$(FIRST_TIER)) ./internal/test/e2e
+	$(call step,suites) HOLDFAST_CLIENTS=available $(TEST) -count=1 -p 3 $(FRESH)
+	$(call step,race-recovery) $(TEST_RACE) -run $(not_rpc) ./server
+	$(call step,race-tools) $(TEST_RACE) $(TOOLS_RACE)
+	$(call step,tools) $(TEST) $(filter-out $(TOOLS_RACE),$(TOOLS))
+	cd internal/test/conformance && $(call step,conformance-runner) $(TEST) .
+
+# The modules that no other step compiles. make deploy-check has the tests that need root or Prometheus. The dependencies
+# of bench/rivals take minutes to compile, so that module is only type-checked here; make lint vets it.
+test-modules:
+	$(call step,packaging) $(GO) test -C internal/packaging ./...
+	$(call step,deploy) $(GO) test -C internal/test/deploy -skip $(call named,Rules|Queries) .
+	$(call step,rivals) $(SHELL) -c '$(GO) build -o $(BIN)/typecheck ./internal/test/typecheck && cd bench/rivals && ../../$(BIN)/typecheck linux/amd64'
 
 # The results of these events don't depend on when a member stops. Leases must be renewed in time, so no test runs beside them.
 installed = $(shell command -v $(1) >/dev/null && echo ,$(2))
@@ -168,18 +206,20 @@ test-scripts:
 	else echo "test-scripts: skipped, because it needs Linux and a clone with the last two releases"; fi
 
 test-packages:
-	@echo $(RACE) $(PLAIN) $(COMMANDS) $(SPLIT) $(TOOLS) $(FRESH)
+	@echo $(RACE) $(PLAIN) $(COMMANDS) $(SPLIT) $(TIMED) $(TOOLS) $(FRESH)
 
 lint: lint-sources ## gofmt, vet and staticcheck in every module (MODULES=. for the main one), and the import rules
 	$(GO) test -vet=off -count=1 ./internal/test/lint/...
 
-lint-sources:
-	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "gofmt needed:"; echo "$$out"; exit 1; fi
+lint-format:
+	@out=$$(gofmt -l .) || exit; if [ -n "$$out" ]; then echo "gofmt needed:"; echo "$$out"; exit 1; fi
+
+lint-sources: lint-format
 	@set -e; staticcheck=$$($(GO) tool -modfile=internal/tools/go.mod -n staticcheck); for module in $(MODULES); do \
 	  echo "vet and staticcheck: $$module"; (cd $$module && $(GO) vet ./... && $$staticcheck ./...); \
 	done
 
-check: lint test ## make lint and make test, then the server with the race detector, and the commands
+check: lint test ## make lint and make test, then the server and the commands with the race detector
 	$(MAKE) -j 2 test-race test-commands
 
 # Every test of package server also runs under grpc-go, unless NOT_RPC lists its file. List a file only if none of its
