@@ -131,6 +131,11 @@ test: test-quick ## the engine's unit tests, scenarios, some seeds and a real cl
 test-full: ## make test, then every package's tests, the race detector, and samples of the long checks; continues after a failure
 	@.ci/step test-full $(MAKE) test-steps
 
+# go run would not pass a signal on to the program.
+test-long: ## the long checks, the oldest pass first, FOR=1h (resumes); CHECKS=sim,torture selects; AGAIN=1 repeats current ones; FOR=0 lists
+	@$(GO) build -o $(BIN)/test-long ./internal/test/long
+	@$(BIN)/test-long -for '$(if $(filter file,$(origin FOR)),1h,$(FOR))' -only '$(CHECKS)' $(if $(AGAIN),-again)
+
 test-quick: ## the part of make test that needs no server process
 	$(call step,units) $(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN) $(RACE_CORE)
 	$(call step,scenarios) $(TEST) -run $(call named,$(FIRST_TIER)) ./sim ./sim/operator

@@ -29,9 +29,11 @@ func output(dir, name string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// commitOf returns HEAD, unless the tree differs from HEAD in more than this command's output.
+// commitOf returns HEAD, unless the tree differs from HEAD in more than the results of make test-long, which include
+// this command's output.
 func commitOf(root string) string {
-	changes, err := output(root, "git", "status", "--porcelain", "--", ".", ":!"+resultsFile, ":!"+readmeFile)
+	changes, err := output(root, "git", "status", "--porcelain", "--", ".", ":!"+resultsFile, ":!"+readmeFile,
+		":!sim/mutants/generated/seed-*", ":!internal/test/long/README.md")
 	if err != nil || changes != "" {
 		return ""
 	}

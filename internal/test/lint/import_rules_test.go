@@ -501,6 +501,8 @@ var rules = map[string]rule{
 		"has only black-box tests"},
 	"internal/test/library": {nil,
 		"has only black-box tests"},
+	"internal/test/long": {[]string{"internal/base/platform", "internal/disk", "internal/testbed/checkout", "internal/testbed/proc", "internal/web/page"},
+		"runs the checks as commands, and reads only their exit codes"},
 	"internal/test/migration": {nil,
 		"has only black-box tests"},
 	"internal/test/platforms": {nil,

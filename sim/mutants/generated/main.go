@@ -111,7 +111,9 @@ func describeMethod(all []*mutant) string {
 	if err != nil {
 		commit = "an unknown commit"
 	}
-	changes, _ := output("git", "status", "--porcelain", "--", ".", ":!"+home+"/seed-*", ":!"+labelsFile) // without git, the commit is unknown
+	// The other results of make test-long don't count either. Without git, the commit is unknown.
+	changes, _ := output("git", "status", "--porcelain", "--", ".", ":!"+home+"/seed-*", ":!"+labelsFile,
+		":!sim/mutants/results.ndjson", ":!sim/mutants/README.md", ":!internal/test/long/README.md")
 	if changes != "" {
 		commit += " with uncommitted changes"
 	}

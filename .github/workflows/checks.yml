@@ -1,0 +1,67 @@
+# CONTRIBUTING.md describes both tiers.
+name: checks
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the compatibility tests build the releases
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: .ci/run
+
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    concurrency: long
+    permissions:
+      contents: write # to commit the table
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - name: Install the checks' tools
+        run: |
+          sudo apt-get update
+          sudo apt-get install -y --no-install-recommends strace wine64 qemu-user binutils-mingw-w64-x86-64
+          go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+      - run: make test-long FOR=3h
+        timeout-minutes: 330 # leaves time to save the results
+      - name: Commit the table
+        if: always()
+        run: |
+          git diff --quiet internal/test/long/README.md && exit 0
+          git config user.name 'github-actions[bot]'
+          git config user.email 'github-actions[bot]@users.noreply.github.com'
+          git commit -m 'long: record the results' internal/test/long/README.md
+          git pull --rebase --autostash
+          git push
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: long-checks
+          path: |
+            bin/long/*.log
+            sim/mutants/results.ndjson

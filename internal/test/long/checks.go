@@ -1,0 +1,97 @@
+package main
+
+// check is a command that takes too long for every commit.
+type check struct {
+	name    string
+	subject string // a change to these parts calls for the check
+	command string // a Bash script that runs in the root of the checkout; the default is "make NAME"
+	// needs must include each condition without which the command skips its tests and succeeds.
+	needs  []need
+	writes []string // patterns of the tracked files in which the command saves results
+}
+
+// need is a condition for a check.
+type need struct {
+	name  string
+	probe string // a Bash script that succeeds if the condition holds
+}
+
+func program(name string) need { return need{name, "command -v " + name} }
+
+var (
+	linux   = need{"Linux", `[ "$(uname)" = Linux ]`}
+	root    = need{"root", `[ "$(id -u)" = 0 ]`}
+	history = need{"a full clone", `[ "$(git rev-parse --is-shallow-repository)" = false ]`}
+	debian  = need{"Debian 12", `. /etc/os-release && [ "$ID $VERSION_ID" = 'debian 12' ]`}
+	browser = need{"Chromium", `command -v "$HOLDFAST_BROWSER" chromium chromium-browser google-chrome`}
+	wine    = need{"Wine", "command -v wine64 /usr/lib/wine/wine64 wine"}
+	maven   = program("mvn")
+	node    = program("npm")
+	python  = program("python3")
+)
+
+const (
+	engine  = "Raft, storage, recovery"
+	checker = engine + ", the simulator's checks"
+	api     = "the API"
+	peers   = "peer connections"
+	deploy  = "deploy, internal/packaging"
+)
+
+// checks has the short checks first, because this order decides among checks without a recorded pass.
+var checks = []check{
+	{name: "workflow", subject: "the hosted workflow", command: "actionlint", needs: []need{program("actionlint")}},
+	{name: "lint", subject: "any module"},
+	{name: "queue-seeds", subject: "locks, elections", command: "go test -count=1 -timeout 0 ./server/api -run QueueSeeds -queue-seeds 2000"},
+	{name: "auth-fuzz", subject: "permissions"},
+	{name: "clients", subject: api, needs: []need{maven, node, python}},
+	{name: "examples", subject: "examples, the manual's commands", needs: []need{maven, node, python, program("curl"), program("jq"), history}},
+	{name: "protocols", subject: "sim init, --protocol"},
+	{name: "console-etcd", subject: "the console", needs: []need{browser}},
+	{
+		name: "kubernetes", subject: api + ", " + deploy,
+		needs: []need{linux, program("kube-apiserver"), program("kube-controller-manager"), program("kube-scheduler"), program("kubectl")},
+	},
+	{
+		name: "durations", subject: "how a member stops, expires leases or handles a full disk",
+		command: "go test -p 1 -run '^$' -bench 'Stop|LeaseExpiry|FullDisk' -benchtime 8x ./server ./internal/test/{e2e,diskfaults}",
+	},
+	{name: "sim", subject: engine},
+	{name: "sim-operators", subject: engine},
+	{name: "sim-networks", subject: peers},
+	{name: "crash-points", subject: engine, command: "go test -count=1 -timeout 0 ./sim -run TestEveryCrashPoint -args -every-op"},
+	{name: "search", subject: "raft, sim search", command: "go test -count=1 -timeout 0 ./sim/mutants -run TestSearchedMutants -args -search"},
+	{name: "admission", subject: "how requests wait, the cost of an operation", command: "make admission CASES=2000"},
+	{name: "torture", subject: engine + ", " + peers},
+	{name: "torture-tls", subject: "TLS, the manual's procedures"},
+	{name: "disk-faults", subject: engine},
+	{name: "procedures", subject: engine + ", " + peers, needs: []need{linux}},
+	{name: "conformance", subject: api},
+	{name: "conformance-e2e", subject: "flags, the process", command: "make conformance CONFORMANCE='-suite e2e'"},
+	{name: "conformance-proxy", subject: "grpc-proxy", command: "make conformance CONFORMANCE='-proxy -minimal'"},
+	{name: "differential", subject: api},
+	{name: "differential-tls", subject: api, command: "make differential TLS=1"},
+	{name: "applications", subject: api, needs: []need{linux, maven, node, python}},
+	{name: "failures", subject: api, needs: []need{linux, history, program("strace")}},
+	{name: "scripts", subject: "a command", needs: []need{linux, history}},
+	{name: "migration", subject: "server/interchange, import, restore", needs: []need{debian}},
+	{name: "bystanders", subject: "how requests wait, the cost of an operation", needs: []need{linux, history}},
+	{name: "bench-bound", subject: "the use of memory or disk space", needs: []need{linux}},
+	{name: "fuzz-short", subject: "a parser"},
+	{
+		name: "platforms", subject: "system calls",
+		needs: []need{linux, wine, program("x86_64-w64-mingw32-ld"), program("qemu-arm"), program("qemu-aarch64")},
+	},
+	{name: "deploy-check", subject: deploy, needs: []need{linux, root, program("systemctl"), program("dpkg"), program("nsenter")}},
+	{name: "race", subject: "goroutines"},
+	{name: "labs", subject: "a lab, a function that a lab removes, sim/consensus", needs: []need{python}},
+	{name: "mutants-generated", subject: checker, writes: []string{"sim/mutants/generated/seed-*"}},
+	{name: "mutants", subject: checker, writes: []string{"sim/mutants/results.ndjson", "sim/mutants/README.md"}},
+}
+
+func (c check) script() string {
+	if c.command == "" {
+		return "make " + c.name
+	}
+	return c.command
+}

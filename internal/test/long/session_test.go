@@ -1,0 +1,186 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+)
+
+func shell(t *testing.T, script string) string {
+	t.Helper()
+	out, err := exec.Command("bash", "-ec", script).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// commit commits all files, and returns the commit's hash.
+func commit(t *testing.T) string {
+	t.Helper()
+	return shell(t, "git add -A; git -c user.name=test -c user.email=test@example.com commit -qm change; git rev-parse --short=12 HEAD")
+}
+
+// enterRepository makes a new repository the working directory, and returns its commit.
+func enterRepository(t *testing.T) string {
+	t.Chdir(t.TempDir())
+	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+	shell(t, "git init -q; mkdir -p "+filepath.Dir(tableFile)+"; echo /bin/ >.gitignore; echo 'SEEDS ?= 5000' >Makefile")
+	return commit(t)
+}
+
+// fake returns a check that notes its name in bin/order, and then runs a script.
+func fake(name, script string) check {
+	return check{name: name, command: "echo " + name + " >>bin/order; " + script}
+}
+
+// expectRun runs a session, and compares the order of its checks and its error.
+func expectRun(t *testing.T, s session, order, problem string) {
+	t.Helper()
+	s.out = io.Discard
+	if s.budget == 0 {
+		s.budget = time.Hour
+	}
+	err := s.run(t.Context())
+	if (err == nil) != (problem == "") || err != nil && !strings.Contains(err.Error(), problem) {
+		t.Fatalf("the error is %v; want %q", err, problem)
+	}
+	if got := shell(t, "touch bin/order; xargs <bin/order; rm bin/order"); got != order {
+		t.Fatalf("the checks ran in the order %q; want %q", got, order)
+	}
+}
+
+func expectRow(t *testing.T, name, lastPass, result string) {
+	t.Helper()
+	row := shell(t, "grep '^| "+name+" |' "+tableFile)
+	if !strings.HasPrefix(row, "| "+name+" | "+lastPass+" |") || !strings.Contains(row, "| "+result+" |") {
+		t.Errorf("the row is %q; want the last pass %q and the result %q", row, lastPass, result)
+	}
+}
+
+func TestOldestPassRunsFirst(t *testing.T) {
+	enterRepository(t)
+	shell(t, "cat >"+tableFile+` <<END
+| recent | 0123456789ab | 2026-12-30 10:00 | 1s | passed | |
+| old | 0123456789ab | 2026-11-30 12:00 | 1s | passed | |
+END`)
+	all := []check{fake("recent", ""), fake("old", ""), fake("new", "")}
+	expectRun(t, session{all: all}, "new old recent", "")
+}
+
+func TestPassHoldsUntilFilesChange(t *testing.T) {
+	first := enterRepository(t)
+	c := fake("a", "echo result >>results")
+	c.writes = []string{"results"}
+	s := session{all: []check{c}}
+	expectRun(t, s, "a", "")
+	commit(t) // only the table and the results
+	expectRun(t, s, "", "")
+	expectRow(t, "a", first, "passed")
+
+	shell(t, "touch code")
+	second := commit(t)
+	expectRun(t, s, "a", "")
+	expectRow(t, "a", second, "passed")
+	s.again = true
+	expectRun(t, s, "a", "")
+}
+
+func TestFailureKeepsLastPassAndRunsLast(t *testing.T) {
+	first := enterRepository(t)
+	s := session{all: []check{fake("a", "[ ! -e bug ]"), fake("b", "")}}
+	expectRun(t, s, "a b", "")
+	shell(t, "touch bug")
+	second := commit(t)
+	expectRun(t, s, "a b", "a failed")
+	expectRow(t, "a", first, "failed at "+second)
+	s.all = append(s.all, fake("c", ""))
+	expectRun(t, s, "c a", "a failed")
+}
+
+func TestFailureOutranksPassOfSameCommit(t *testing.T) {
+	enterRepository(t)
+	all := []check{fake("a", "[ ! -e bin/unlucky ]")}
+	expectRun(t, session{all: all}, "a", "")
+	shell(t, "touch bin/unlucky")
+	expectRun(t, session{all: all, again: true}, "a", "a failed")
+	expectRun(t, session{all: all}, "a", "a failed")
+}
+
+func TestNoCheckStartsAfterBudget(t *testing.T) {
+	enterRepository(t)
+	expectRun(t, session{all: []check{fake("a", "")}, budget: -1}, "", "")
+	expectRow(t, "a", "not recorded", "not run")
+}
+
+func TestCheckThatCannotRun(t *testing.T) {
+	head := enterRepository(t)
+	c := fake("a", "false")
+	c.needs = []need{{"a tool", "[ -e bin/tool ]"}}
+	all := []check{c, fake("b", "")}
+	expectRun(t, session{all: all}, "b", "")
+	expectRow(t, "a", "not recorded", "not run: needs a tool")
+	expectRun(t, session{all: all, only: "a"}, "", "needs a tool")
+
+	shell(t, "touch bin/tool")
+	expectRun(t, session{all: all}, "a", "a failed")
+	shell(t, "rm bin/tool")
+	expectRun(t, session{all: all}, "", "")
+	expectRow(t, "a", "not recorded", "failed at "+head)
+}
+
+func TestInterruptedCheckRunsAgain(t *testing.T) {
+	head := enterRepository(t)
+	waits := "[ -e bin/started ] && exit; trap 'exit 0' TERM; touch bin/started; while true; do sleep 1; done"
+	s := session{all: []check{fake("a", ""), fake("b", waits), fake("c", "")}, budget: time.Hour, out: io.Discard}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	ended := make(chan error, 1)
+	go func(s session) { ended <- s.run(ctx) }(s)
+	poll.Within(t, poll.Limit, func() error {
+		_, err := os.Stat("bin/started")
+		return err
+	})
+	expectRun(t, s, "a b", "another make test-long")
+	interrupt()
+	if err := <-ended; !errors.Is(err, errInterrupted) {
+		t.Fatalf("the error is %v; want an interruption", err)
+	}
+	expectRow(t, "a", head, "passed")
+	expectRow(t, "b", "not recorded", "not run")
+	expectRun(t, s, "b c", "")
+}
+
+func TestResultNeedsUnchangedCommit(t *testing.T) {
+	enterRepository(t)
+	s := session{all: []check{fake("a", "touch edit")}}
+	expectRun(t, s, "a", "the files changed")
+	expectRun(t, s, "", "uncommitted changes")
+	expectRow(t, "a", "not recorded", "not run")
+}
+
+func TestParametersDoNotReachChecks(t *testing.T) {
+	enterRepository(t)
+	t.Setenv("SEEDS", "2")
+	t.Setenv("MAKEFLAGS", "i -- SEEDS=2")
+	t.Setenv("HOLDFAST_BIN", "bin/etcd")
+	expectRun(t, session{all: []check{fake("a", `[ -z "$SEEDS$MAKEFLAGS$HOLDFAST_BIN" ]`)}}, "a", "")
+}
+
+func TestBadInput(t *testing.T) {
+	enterRepository(t)
+	all := []check{fake("a", "")}
+	shell(t, "mkdir bin; echo '| a | b |' >"+tableFile)
+	expectRun(t, session{all: all, only: "a,b"}, "", `unknown check "b"`)
+	expectRun(t, session{all: all}, "", "restore the page")
+}
