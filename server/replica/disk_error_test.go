@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/disktest"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -94,5 +95,40 @@ func TestOpenReportsFailedSyncOfSnapshotDir(t *testing.T) {
 	m.fs.SetInjector(disk.FailOn(disk.OpSyncDir, "/snap", 1, 1, disk.ErrIO))
 	if _, err := Open(m.config()); !errors.Is(err, wal.ErrFailed) || !errors.Is(err, disk.ErrIO) || Forgetful(err) {
 		t.Errorf("I/O error: %v, want a disk failure", err)
+	}
+}
+
+// The functions that work on a stopped member's directory report every error of the disk.
+func TestEveryDiskErrorIsReported(t *testing.T) {
+	m := newCluster(t, 1, nil).leader()
+	m.mustPut("k", "v")
+	m.crash()
+	if err := MarkCopied(m.fs, "/data", 9); err != nil {
+		t.Fatal(err)
+	}
+	for name, operation := range map[string]func(disk.FS) (any, error){
+		"mark":       func(fs disk.FS) (any, error) { return nil, MarkCopied(fs, "/data", 10) },
+		"mark again": func(fs disk.FS) (any, error) { return nil, MarkCopied(fs, "/data", 9) },
+		"copied":     func(fs disk.FS) (any, error) { return Copied(fs, "/data") },
+		"confirm":    func(fs disk.FS) (any, error) { return nil, Confirm(fs, "/data", 9) },
+		"salvage": func(fs disk.FS) (any, error) {
+			found, err := Salvage(fs, "/data", "/data")
+			if err != nil {
+				return nil, err
+			}
+			return found.Revision == 2 || len(found.Missing) > 0, nil // the put is found, or reported as missing
+		},
+		"restore": func(fs disk.FS) (any, error) {
+			found, err := Salvage(m.fs, "/data", "/data")
+			if err != nil {
+				return nil, err
+			}
+			cfg := m.config()
+			cfg.FS = fs
+			cfg.Dir = "/new"
+			return nil, Restore(cfg, found.Content())
+		},
+	} {
+		t.Run(name, func(t *testing.T) { disktest.FailEach(t, m.fs, operation) })
 	}
 }

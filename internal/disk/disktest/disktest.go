@@ -1,4 +1,4 @@
-// Package disktest contains the conformance test that every disk.FS must pass.
+// Package disktest contains the conformance test that every disk.FS must pass, and checks for the code that uses a disk.
 package disktest
 
 import (
