@@ -39,8 +39,8 @@ func TestSpecimen(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s: %s: %s", m.kind, m.text, outcome))
 	}
 	want := []string{
-		"ignored error: fs.Create(name): killed by TestNameIsTaken",
-		"dropped guard: f, err := fs.Create(name); err != nil: killed by TestNameIsTaken",
+		"ignored error: fs.Create(name): killed by TestFullDisk",
+		"dropped guard: f, err := fs.Create(name); err != nil: killed by TestFullDisk",
 		"dropped sync: f.SyncData(): survived 1 of 1 reaching runs",
 		"ignored error: f.SyncData(): not reached",
 		`dropped sync: fs.SyncDir("."): killed by TestSave`,

@@ -1,17 +1,20 @@
 // Package active switches one generated mutant on. Only the rewritten copy of the engine imports the package.
 //
 // A run reaches a mutant when the mutant would change a value: a dropped guard's condition is true, a shifted
-// comparison has equal operands, an ignored error is not nil, or a dropped sync is called. A run that doesn't reach a
+// comparison has equal operands, a disk call fails, or a dropped sync is called. A run that doesn't reach a
 // mutant can't kill the mutant.
 package active
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strconv"
 	"sync/atomic"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	_ "github.com/holdfast-db/holdfast/internal/laboratory/runlimit" // ends a mutant that loops or allocates without end
 )
 
@@ -73,12 +76,18 @@ func Sync(n int, sync func() error) error {
 	return sync()
 }
 
-// Error returns err, or nil for the active mutant.
+// Error returns err, or nil if err is a failure and the mutant is active.
 func Error(n int, err error) error {
-	if err != nil && reached(n) {
+	if failure(err) && reached(n) {
 		return nil
 	}
 	return err
+}
+
+// failure reports whether the disk has failed. The other errors are ordinary answers, or mean that the simulated process
+// has ended. Nearly every run has such errors, which would crowd out the few runs with a failure.
+func failure(err error) bool {
+	return err != nil && err != io.EOF && !errors.Is(err, disk.ErrNotExist) && !errors.Is(err, disk.ErrExist) && !errors.Is(err, disk.ErrStopped)
 }
 
 // Pair holds the results of a call, because Go passes two results to a function only as its sole arguments.
@@ -90,5 +99,5 @@ type Pair[T any] struct {
 // Results returns a call's results as a Pair.
 func Results[T any](value T, err error) Pair[T] { return Pair[T]{value, err} }
 
-// Ignore returns the results, without the error for the active mutant.
+// Ignore returns the results, without a failure for the active mutant.
 func (p Pair[T]) Ignore(n int) (T, error) { return p.value, Error(n, p.err) }

@@ -28,8 +28,8 @@ func TestSave(t *testing.T) {
 	}
 }
 
-func TestNameIsTaken(t *testing.T) {
-	if save(&fakeFS{createErr: vfs.ErrExist}, "a") == nil {
+func TestFullDisk(t *testing.T) {
+	if save(&fakeFS{createErr: vfs.ErrNoSpace}, "a") == nil {
 		t.Fatal("no error")
 	}
 }
