@@ -233,3 +233,27 @@ func TestSnapshotClearsReportedCommit(t *testing.T) {
 		}
 	}
 }
+
+// A committed entry of term 4 proves that the leader of term 3 is deposed, whatever this member has missed.
+func TestDeposedLeaderIsNotFollowed(t *testing.T) {
+	for term, want := range map[Term]NodeID{3: 0, 4: 2} {
+		n := witness(t, nil)
+		n.Report(PeerReport{ID: 3, Commit: EntryID{4, 20}})
+		n.Receive(Message{Type: Heartbeat, From: 2, To: 1, Incarnation: 102, Term: term})
+		if n.Leader() != want {
+			t.Errorf("after a heartbeat of term %d the leader is %v, want %v", term, n.Leader(), want)
+		}
+	}
+}
+
+// A cluster that has had many leaders writes the longest list of stamps into every snapshot.
+func TestSnapshotWithAllStampsDecodes(t *testing.T) {
+	meta := SnapshotMeta{Last: EntryID{3, 1000}, Config: witness(t, nil).Status().Config}
+	for i := range Index(2 * stampsMax) {
+		meta.Stamps = meta.Stamps.With(&stamped(3, i+1, uint64(i+1))[0])
+		got, err := DecodeSnapshotMeta(AppendSnapshotMeta(nil, meta))
+		if err != nil || len(got.Stamps) != min(int(i+1), stampsMax) {
+			t.Fatalf("after %d leaders: %d stamps, error %v", i+1, len(got.Stamps), err)
+		}
+	}
+}

@@ -266,3 +266,17 @@ func TestMessagesForHungDiskAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// A follower with a stalled disk refuses more entries, but still learns which of its entries are committed.
+func TestOverloadedFollowerLearnsTheCommitIndex(t *testing.T) {
+	s := newSingleNode(t, diskWith(3, 1))
+	s.hold = true
+	large := raft.Entry{Index: 1, Term: 1, Type: raft.EntryCommand, Data: make([]byte, 2*defaultConfig().UncommittedBytesMax)}
+	large.CRC = raft.EntryCRC(large)
+	s.receive(2, raft.Message{Type: raft.AppendEntries, Term: 1, Entries: []raft.Entry{large}})
+	s.receive(2, raft.Message{Type: raft.AppendEntries, Term: 1, Prev: large.ID(), Entries: entries(1, 2, 2)})
+	s.receive(2, raft.Message{Type: raft.AppendEntries, Term: 1, Prev: large.ID(), Commit: 1})
+	if st := s.node.Status(); st.Last != 1 || st.Commit != 1 {
+		t.Errorf("last index %d, commit index %d; want 1 and 1", st.Last, st.Commit)
+	}
+}

@@ -120,3 +120,19 @@ func TestPromisedReleasesNoAcknowledgement(t *testing.T) {
 		t.Errorf("after the write: %v", s.sent)
 	}
 }
+
+// The entries in flight on a closed connection are lost, so the leader must find the follower's position again.
+func TestLeaderProbesAClosedPeer(t *testing.T) {
+	s := newSingleNode(t, diskWith(3, 1, 1))
+	s.lead(3)
+	s.receive(2, raft.Message{Type: raft.AppendEntriesReply, Term: s.node.Term(), Match: s.node.Status().Last})
+	state := func() raft.ProgressState {
+		all := s.node.Status().Progress
+		return all[slices.IndexFunc(all, func(p raft.Progress) bool { return p.ID == 2 })].State
+	}
+	before := state()
+	s.peerClosed(2)
+	if before != raft.Replicate || state() != raft.Probe {
+		t.Errorf("the follower's state went from %v to %v", before, state())
+	}
+}

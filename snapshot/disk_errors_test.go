@@ -55,12 +55,7 @@ func TestOperationsOnTheDisk(t *testing.T) {
 				if err != nil {
 					return nil, err
 				}
-				result, err := c.run(d)
-				if err != nil {
-					return nil, err
-				}
-				names, err := fs.List("data/snap")
-				return []any{result, names}, err
+				return c.run(d)
 			}
 			fs := crowdedDir(t, in, content)
 			disktest.FailEach(t, fs, operation)

@@ -67,6 +67,7 @@ func TestEveryDiskErrorIsReported(t *testing.T) {
 		"salvage":               {used, salvageEnd},
 		"salvage without super": {withoutSuper, salvageEnd},
 		"cycle":                 {used, cycleWith(func(*Options) {})},
+		"unsynced batches":      {used, cycleWith(func(o *Options) { o.Policy.Mode = SyncNone })},
 		"larger segments":       {withSpares, cycleWith(func(o *Options) { o.SegmentBytes *= 4 })},
 		"smaller segments":      {withSpares, cycleWith(func(*Options) {})},
 		"fewer spares":          {withSpares, cycleWith(func(o *Options) { o.SparesMax = 1 })},
@@ -90,4 +91,16 @@ func salvageEnd(fs disk.FS) (any, error) {
 		return nil, err
 	}
 	return s.End(raft.EntryID{}), s.Close()
+}
+
+// A member that has lost its superblock must not be taken for a new member, nor the reverse.
+func TestIdentifyTellsNewFromLost(t *testing.T) {
+	fs := usedDisk(t)
+	must(t, fs.Delete(path.Join(testDir, superName)))
+	if _, err := Identify(fs, testDir); !errors.Is(err, ErrAmnesiac) {
+		t.Errorf("without the superblock: %v", err)
+	}
+	if _, err := Identify(fs, "/empty"); !errors.Is(err, ErrNew) {
+		t.Errorf("without any file: %v", err)
+	}
 }

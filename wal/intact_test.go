@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"path"
 	"testing"
 
@@ -28,5 +29,14 @@ func TestIntactReadsBatchOnce(t *testing.T) {
 	must(t, err)
 	if len(got) != 999 || reads > 3 {
 		t.Errorf("%d entries, want 999; %d reads", len(got), reads)
+	}
+}
+
+// An empty answer would tell a peer that this log lacks the entries.
+func TestClosedLogRefusesIntact(t *testing.T) {
+	l, _ := mustOpen(t, testOptions(usedDisk(t)))
+	must(t, l.Close())
+	if _, err := l.Intact(Wanted{First: 1, Last: 2}, 1<<20); !errors.Is(err, ErrClosed) {
+		t.Errorf("got %v, want ErrClosed", err)
 	}
 }

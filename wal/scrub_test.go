@@ -84,15 +84,17 @@ func TestScrubOutlastsPassingErrors(t *testing.T) {
 		appendEntries(t, l, entries(i, i, 1, 5000))
 		must(t, l.RunJobs())
 	}
-	errs := []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM}
-	fs.SetInjector(func(op disk.Op) (f disk.Fault) {
-		if (op.Kind == disk.OpOpen || op.Kind == disk.OpRead) && len(errs) > 0 {
-			f.Err, errs = &iofs.PathError{Op: "open", Path: op.Name, Err: errs[0]}, errs[1:]
+	for _, kind := range []disk.OpKind{disk.OpOpen, disk.OpRead} {
+		errs := []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM}
+		fs.SetInjector(func(op disk.Op) (f disk.Fault) {
+			if op.Kind == kind && len(errs) > 0 {
+				f.Err, errs = &iofs.PathError{Op: kind.String(), Path: op.Name, Err: errs[0]}, errs[1:]
+			}
+			return f
+		})
+		if checked, found := scrubAll(t, l); checked < 2 || found != nil || len(errs) > 0 {
+			t.Errorf("%v: %d segments checked, found: %v; errors left: %v", kind, checked, found, errs)
 		}
-		return f
-	})
-	if checked, found := scrubAll(t, l); checked < 2 || found != nil || len(errs) > 0 {
-		t.Errorf("%d segments checked, found: %v; errors left: %v", checked, found, errs)
 	}
 }
 

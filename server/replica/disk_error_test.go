@@ -98,7 +98,7 @@ func TestOpenReportsFailedSyncOfSnapshotDir(t *testing.T) {
 	}
 }
 
-// The functions that work on a stopped member's directory report every error of the disk.
+// The functions that work on a member's directory before the member runs report every error of the disk.
 func TestEveryDiskErrorIsReported(t *testing.T) {
 	m := newCluster(t, 1, nil).leader()
 	m.mustPut("k", "v")
@@ -118,6 +118,13 @@ func TestEveryDiskErrorIsReported(t *testing.T) {
 			}
 			return found.Revision == 2 || len(found.Missing) > 0, nil // the put is found, or reported as missing
 		},
+		"first start": func(fs disk.FS) (any, error) {
+			cfg := m.config()
+			cfg.FS = fs
+			cfg.Dir = "/new"
+			_, err := Open(cfg)
+			return nil, err
+		},
 		"restore": func(fs disk.FS) (any, error) {
 			found, err := Salvage(m.fs, "/data", "/data")
 			if err != nil {
@@ -130,5 +137,15 @@ func TestEveryDiskErrorIsReported(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) { disktest.FailEach(t, m.fs, operation) })
+	}
+}
+
+func TestOpenReportsSettingsThatRaftRefuses(t *testing.T) {
+	m := newCluster(t, 1, nil).leader()
+	m.crash()
+	cfg := m.config()
+	cfg.PeerClosedTick = -1
+	if _, err := Open(cfg); err == nil || !strings.Contains(err.Error(), "PeerClosedTick") {
+		t.Errorf("got %v, want an error that names the setting", err)
 	}
 }

@@ -306,3 +306,22 @@ func TestLongURLsAreRefused(t *testing.T) {
 		t.Errorf("remove a member: %v", err)
 	}
 }
+
+// An update replaces the member's row, so the old URLs don't count toward the size of the configuration.
+func TestUpdateOfLongURLsFits(t *testing.T) {
+	config := raft.Configuration{Members: []raft.Member{
+		{ID: 1, Voter: true, Address: strings.Repeat("a", 1500)}, {ID: 2, Voter: true, Address: strings.Repeat("b", 1500)},
+	}}
+	for _, row := range config.Members {
+		row.Address += "c"
+		if !configFits(&config, &raft.ConfigChange{Set: []raft.Member{row}}) {
+			t.Errorf("the update of member %v is refused", row.ID)
+		}
+	}
+}
+
+func TestMemberWithoutAddressHasNoURL(t *testing.T) {
+	if urls := membership(raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}}}).Members[0].PeerURLs; len(urls) != 0 {
+		t.Errorf("peer URLs %q", urls)
+	}
+}

@@ -1,6 +1,11 @@
 package state
 
-import "testing"
+import (
+	"errors"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/mvcc"
+)
 
 // The new cluster's log is shorter than the log in which the lease was granted.
 func TestImportedLeaseAcceptsCheckpoints(t *testing.T) {
@@ -15,5 +20,17 @@ func TestImportedLeaseAcceptsCheckpoints(t *testing.T) {
 	f.must(&LeaseCheckpointRequest{AsOf: s.applied, Checkpoints: []LeaseCheckpoint{{ID: 7, Remaining: 60}}})
 	if l, _ := s.leases.get(7); l.RemainingTTL() != 60 {
 		t.Errorf("lease %+v, want 60 seconds remaining", l)
+	}
+}
+
+// A key whose lease is missing would never expire.
+func TestImportRefusesAKeyWithoutItsLease(t *testing.T) {
+	f := newFixture(t)
+	f.must(&LeaseGrantRequest{ID: 7, TTL: 3600})
+	f.must(&mvcc.PutRequest{Key: []byte("k"), Lease: 7})
+	in := f.Content()
+	in.Leases = nil
+	if _, err := in.Begin(1, 1, nil); !errors.Is(err, ErrBadImport) {
+		t.Errorf("got %v, want ErrBadImport", err)
 	}
 }

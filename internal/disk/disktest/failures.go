@@ -11,7 +11,7 @@ import (
 
 // FailEach runs an operation on copies of a disk: first without a fault, and then once for each of the operation's calls
 // of the disk, with an I/O error in that call. The operation must report that error. After a call that changes nothing,
-// the operation may instead return the same result as without the fault.
+// the operation may instead return the same result as without the fault, if the operation omits no change.
 func FailEach(t *testing.T, start *disk.Mem, operation func(disk.FS) (result any, err error)) {
 	t.Helper()
 	healthy := newFailing(start, 0)
@@ -26,20 +26,33 @@ func FailEach(t *testing.T, start *disk.Mem, operation func(disk.FS) (result any
 		case err != nil && strings.Contains(err.Error(), disk.ErrIO.Error()): // a report of corruption quotes the error
 		case err != nil:
 			t.Errorf("call %s failed, but the error has another cause: %v", fs.failed, err)
-		case fs.changes:
+		case fs.failedChange:
 			t.Errorf("call %s failed, but the operation succeeded", fs.failed)
 		case !reflect.DeepEqual(got, want):
 			t.Errorf("call %s failed, and the operation returned %+v without an error; want %+v", fs.failed, got, want)
+		case !includes(fs.changes, healthy.changes):
+			t.Errorf("call %s failed, and the operation succeeded with the changes %q; want %q", fs.failed, fs.changes, healthy.changes)
 		}
 	}
+}
+
+// includes reports whether the wanted changes were made in order. A repair may add other changes.
+func includes(made, wanted []string) bool {
+	for _, change := range made {
+		if len(wanted) > 0 && change == wanted[0] {
+			wanted = wanted[1:]
+		}
+	}
+	return len(wanted) == 0
 }
 
 // failing fails one call of a disk. It wraps the files, because an injector can't fail Size.
 type failing struct {
 	*disk.Mem
-	calls, at int
-	failed    string // describes the failed call
-	changes   bool   // whether that call would have changed the disk
+	calls, at    int
+	failed       string   // describes the failed call
+	failedChange bool     // whether that call would have changed the disk
+	changes      []string // the calls that change the disk
 }
 
 func newFailing(start *disk.Mem, at int) *failing {
@@ -52,11 +65,14 @@ func newFailing(start *disk.Mem, at int) *failing {
 
 func (fs *failing) call(text string, changes bool) error {
 	fs.calls++
+	if changes {
+		fs.changes = append(fs.changes, text)
+	}
 	if fs.calls != fs.at {
 		return nil
 	}
 	fs.failed = fmt.Sprintf("%d (%s)", fs.at, text)
-	fs.changes = changes
+	fs.failedChange = changes
 	return disk.ErrIO
 }
 

@@ -42,14 +42,7 @@ func TestOperationsOnTheDisk(t *testing.T) {
 			r := &repair{starter: newStarter(&fakeHost{}, Settings{}, replica.Config{FS: fs, Dir: "/d"})}
 			return nil, r.moveSnapshot(someSnapshot, incomingDir, replica.SnapshotDir)
 		},
-		"replace": func(fs disk.FS) (any, error) {
-			old, err := Replace(fs, "/d")
-			if err != nil {
-				return nil, err
-			}
-			names, err := fs.List("/d")
-			return []any{old, names}, err
-		},
+		"replace": func(fs disk.FS) (any, error) { return Replace(fs, "/d") },
 		"prepare": func(fs disk.FS) (any, error) { return Prepare(fs, "/new", "/new-wal") },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -89,5 +82,23 @@ func TestReplaceWithoutNewDataAwaitsARejoin(t *testing.T) {
 	}
 	if found, err := LoadNote(fs, path.Join("/d", readmissionFile), new(readmission)); err != nil || !found {
 		t.Errorf("the emptied member has no request to rejoin, and would bootstrap a cluster; error: %v", err)
+	}
+}
+
+// By the contract of vfs, a move is durable only after both directories are synced.
+func TestMoveSyncsBothDirectories(t *testing.T) {
+	fs := crowdedDisk(t)
+	unsynced := map[string]bool{}
+	fs.OnOp(func(op disk.Op, _ error) {
+		switch op.Kind {
+		case disk.OpRename:
+			unsynced[path.Dir(op.Name)] = true
+			unsynced[path.Dir(op.NewName)] = true
+		case disk.OpSyncDir:
+			delete(unsynced, op.Name)
+		}
+	})
+	if err := moveData(fs, "/d", "/d/set-aside/2"); err != nil || len(unsynced) > 0 {
+		t.Errorf("unsynced directories: %v; error: %v", unsynced, err)
 	}
 }

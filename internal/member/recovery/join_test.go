@@ -37,8 +37,11 @@ func TestJoinComparesMemberLists(t *testing.T) {
 		t.Errorf("joins as %d of %d: %v", s.cfg.Member, s.cfg.Cluster, err)
 	}
 	own.ClientURLs = []string{"http://b:2"}
-	if err := s.joinListed(7, []ListedMember{{ID: 1}, own, {ID: 3}}); !errors.Is(err, errBootstrapped) {
-		t.Errorf("a wiped member of a cluster that has grown since must rejoin: %v", err)
+	for place := range 3 {
+		members := slices.Insert([]ListedMember{{ID: 1}, {ID: 3}}, place, own)
+		if err := s.joinListed(7, members); !errors.Is(err, errBootstrapped) {
+			t.Errorf("a wiped member in row %d of a cluster that has grown since must rejoin: %v", place, err)
+		}
 	}
 }
 

@@ -158,6 +158,31 @@ func TestQuorumStopsOnlyTheSoleVoterThatItLists(t *testing.T) {
 	}
 }
 
+// A member of a larger cluster withdraws from a conflict, but only a sole voter's data is superseded.
+func TestOnlyASoleVoterIsSuperseded(t *testing.T) {
+	config := raft.Configuration{Members: []raft.Member{{ID: 1, Incarnation: 1, Voter: true, Address: "http://n1"}}}
+	served := []string{"http://client"}
+	for _, sole := range []bool{true, false} {
+		m, self := running(t, testLog{}.add(raft.Entry{Term: 1, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, config)}, 10))
+		m.OtherCluster(self, transport.Hello{From: 7, To: 1, URLs: "http://n7"})
+		if !sole {
+			self.Raft.Config.Config.Members = append(self.Raft.Config.Config.Members, raft.Member{ID: 2, Voter: true})
+		}
+		self.Serving = true
+		self.Raft.Leader = 0
+		self.Raft.Config.Config.Lineage.ID = 77
+		self.Raft.Committed = self.Raft.Config
+		self.Raft.Stamps = raft.Stamps{{Index: 1, Value: 77}, {Index: 2, Value: 55}}
+		fork := HistoryOf(&self.Raft)
+		fork.Stamps = raft.Stamps{{Index: 1, Value: 77}, {Index: 2, Value: 56}}
+		err := m.Confirmed(self, "http://n7", Roster{Cluster: m.cfg.Cluster, History: fork, Members: []ListedMember{{ID: 1}, {ID: 7, ClientURLs: served}, {ID: 8, ClientURLs: served}}})
+		superseded, _ := hasFile(m.cfg.FS, m.cfg.Dir, supersededFile)
+		if !errors.Is(err, ErrWithdrawn) || superseded != sole {
+			t.Errorf("sole voter %t: superseded %t, error %v", sole, superseded, err)
+		}
+	}
+}
+
 func TestStateHashesNeedProofOfOneHistory(t *testing.T) {
 	_, self := running(t, foundedLog(7))
 	listed, _ := self.Raft.Config.Config.Find(2)
