@@ -22,6 +22,7 @@ const (
 
 // await waits for a stop or a failure, and then closes everything.
 func (s *Server) await() {
+	s.dismissClientsIfOutvoted()
 	select {
 	case <-s.stopping:
 		s.leave()
@@ -31,6 +32,19 @@ func (s *Server) await() {
 	}
 	s.teardown()
 	close(s.stopped)
+}
+
+// dismissClientsIfOutvoted waits for a stop, a failure, or the verdict that the member's state is wrong. After the
+// verdict, it disconnects the clients as a stop does. A refusal alone wouldn't move them: clients don't repeat a write,
+// and keep using a connection that is open.
+func (s *Server) dismissClientsIfOutvoted() {
+	select {
+	case <-s.stopping:
+	case <-s.member.Failed():
+	case <-s.member.Outvoted():
+		s.front.Drain()
+		s.member.EndStreams()
+	}
 }
 
 // Stop transfers leadership, drains client connections and closes the log (see

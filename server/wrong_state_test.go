@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -173,4 +175,87 @@ func TestMemberWithBadMemoryStaysOut(t *testing.T) {
 	remove(t, third.DataDir, "wrong-state.json") // the machine was repaired
 	c.startAgain(2)
 	c.await("three voters", func() bool { return c.voters(0) == 3 })
+}
+
+// An outvoted member can't exit before its disk has recorded the verdict. While that disk hangs, no client may get the
+// wrong state, and a client with all endpoints must continue at the other members.
+func TestOutvotedMemberDismissesItsClients(t *testing.T) {
+	t.Parallel()
+	const hashEntries = 64
+	var gate sync.RWMutex
+	c := newCluster(t, 3, comparingOften, func(cfg *Config) { cfg.seams.HashEntries = hashEntries })
+	ctx := within(t, poll.Limit)
+	if _, err := c.client(0).Put(ctx, "key", "right value"); err != nil {
+		t.Fatal(err)
+	}
+	c.put("a later entry, which records the commit")
+	st := c.members[2].Status()
+	c.halt(2)
+	spoilState(t, c.configs[2], st.Member, st.Cluster, "right value", "wrong value")
+	c.configs[2].seams.FS = gatedDisk{disk.OS{}, &gate}
+	c.start(2)
+	c.readyOrEnded(2)
+	bad, healthy, all := c.members[2], c.client(0, 1), c.client(2)
+	watch := all.Watch(ctx, "watched", clientv3.WithCreatedNotify())
+	<-watch // the stream is at the corrupt member
+	all.SetEndpoints(c.client().Endpoints()...)
+	backup, err := bad.member.Backup(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer backup.Close()
+
+	gate.Lock()
+	resume := sync.OnceFunc(gate.Unlock)
+	defer resume()
+	for range hashEntries {
+		_, _ = healthy.Put(ctx, "filler", "x") // a put may fail if the corrupt member leads; the wait below decides
+	}
+	c.await("the closed client port", func() bool { return !accepts(c.configs[2].ListenClientURLs) })
+	c.await("the refusal of a read", func() bool {
+		_, err := bad.member.View(ctx, false)
+		return errors.Is(err, replica.ErrOutvoted)
+	})
+	if _, err := backup.Read(make([]byte, 1)); !errors.Is(err, replica.ErrOutvoted) {
+		t.Errorf("a backup in progress continues: %v", err)
+	}
+	c.await("a healthy leader", func() bool {
+		leader := uint64(c.members[0].Status().Raft.Leader)
+		return leader != 0 && leader != st.Member
+	})
+	for range 10 {
+		got, err := all.Get(ctx, "key", clientv3.WithSerializable())
+		if err != nil || string(got.Kvs[0].Value) != "right value" {
+			t.Fatalf("a read after the verdict: %v, %v", got, err)
+		}
+	}
+	for range 10 {
+		if _, err := all.Put(ctx, "watched", "x"); err != nil {
+			t.Fatalf("a put after the verdict: %v", err)
+		}
+	}
+	if event := <-watch; len(event.Events) == 0 || event.Header.MemberId == st.Member {
+		t.Errorf("the watch hasn't moved to another member: %+v", event)
+	}
+	select {
+	case <-bad.member.Failed():
+		t.Fatalf("the member has failed before its disk recorded the verdict: %v", bad.member.Err())
+	default:
+	}
+	resume()
+	awaitStop(t, bad, poll.Limit)
+	if !errors.Is(bad.Err(), replica.ErrOutvoted) {
+		t.Errorf("the member ended with %v", bad.Err())
+	}
+	c.startAgain(2)
+}
+
+// accepts reports whether a process listens at an HTTP URL.
+func accepts(url string) bool {
+	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
+	if err != nil {
+		return false
+	}
+	conn.Close()
+	return true
 }

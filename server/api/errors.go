@@ -69,6 +69,7 @@ var grpcErrors = map[error]error{
 	replica.ErrTimeoutApplied:      rpctypes.ErrGRPCTimeoutWaitAppliedIndex,
 	replica.ErrTooManyRequests:     rpctypes.ErrGRPCRequestTooManyRequests,
 	replica.ErrDiskStalled:         errDiskStalled,
+	replica.ErrOutvoted:            errOutvoted,
 	replica.ErrStopped:             rpctypes.ErrGRPCStopped,
 	replica.ErrUnhealthy:           rpctypes.ErrGRPCUnhealthy,
 
@@ -97,6 +98,11 @@ var grpcErrors = map[error]error{
 // errInternal replaces errors that should not have reached a client. Clients
 // can't match their texts, which would only reveal internals (etcd #21671).
 var errInternal = status.Error(codes.Internal, "etcdserver: internal error")
+
+// errOutvoted rejects a request at a member whose state is wrong. The text is none of etcd's, so clients repeat reads,
+// logins and renewals.
+var errOutvoted = status.Error(codes.Unavailable,
+	"etcdserver: this member's state differs from the majority's, and the request had no effect: use another member")
 
 // ErrBackupBehind is wrapped by the error of a Backup that the client reads too slowly. The client gets the whole text.
 var ErrBackupBehind = errors.New("holdfast: the backup fell behind compaction and cannot be moved to disk")

@@ -59,7 +59,7 @@ func (r *queueReader) authorizedView(ctx context.Context) (*state.View, error) {
 func (r *queueReader) retry(ctx context.Context, request func() error) error {
 	for {
 		err := ToGRPC(request())
-		passing := status.Code(err) == codes.Unavailable && !errors.Is(err, ErrDataDirRemoved) ||
+		passing := status.Code(err) == codes.Unavailable && !errors.Is(err, ErrDataDirRemoved) && !errors.Is(err, errOutvoted) ||
 			errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests) || errors.Is(err, rpctypes.ErrGRPCAuthOldRevision)
 		if !passing {
 			return err

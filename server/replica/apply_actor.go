@@ -22,6 +22,7 @@ type Apply struct {
 	expiries uint64
 	sinks    map[mvcc.StreamID]func([]mvcc.WatchResponse)
 	sessions watchSessions
+	verdict  *verdict
 	// origin holds the member ID, incarnation and boot number that appear in the ID of every request submitted to
 	// this process.
 	origin state.RequestID
@@ -122,8 +123,7 @@ func (a *Apply) Step(ev Event, out *Output) {
 	case continueEvent:
 		a.continuing = false
 	case ReadLocalEvent:
-		a.readUntil = a.now + uint64(10*a.cfg.ElectionTicks)
-		ev.Request.Done(Reply{View: a.state.View(), Term: raft.Term(a.state.AppliedTerm())})
+		a.readLocal(ev.Request)
 	case InspectEvent:
 		ev.Inspect(a.state, a.snapshotMeta())
 	case JobDoneEvent:
@@ -293,6 +293,16 @@ func (a *Apply) awaited(id state.RequestID) bool {
 	return id.Member == a.origin.Member && id.Incarnation == a.origin.Incarnation && id.Boot == a.origin.Boot
 }
 
+// readLocal serves a serializable read.
+func (a *Apply) readLocal(r *Request) {
+	if a.verdict.outvoted.Load() {
+		r.Done(Reply{Err: ErrOutvoted})
+		return
+	}
+	a.readUntil = a.now + uint64(10*a.cfg.ElectionTicks)
+	r.Done(Reply{View: a.state.View(), Term: raft.Term(a.state.AppliedTerm())})
+}
+
 // reply delivers the result of an applied command to the waiting client, if there is one.
 func (a *Apply) reply(id state.RequestID, r *state.Result) {
 	if !a.awaited(id) {
@@ -314,7 +324,7 @@ func (a *Apply) reply(id state.RequestID, r *state.Result) {
 // complete replies to a request that has been taken from a.pending, and notes the request for the core.
 func (a *Apply) complete(r *Request, reply Reply) {
 	a.completed = append(a.completed, r)
-	r.Done(reply)
+	r.Done(a.verdict.screen(reply))
 }
 
 // refused reacts to the leader's refusal to propose a pending request. If ev.Err is set, the request fails with that
@@ -379,7 +389,7 @@ func (a *Apply) serveRound(round *readyEvent, out *Output) {
 		case reply.Err == ErrLeaderChanged:
 			out.Events = append(out.Events, askAgainEvent{Request: r, Left: max(r.deadline, a.now) - a.now})
 		default:
-			r.Done(reply)
+			r.Done(a.verdict.screen(reply))
 		}
 	}
 	replies.send(out)

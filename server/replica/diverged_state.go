@@ -3,17 +3,35 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// ErrOutvoted means that this member's state has diverged: its state hash differs from the majority's.
+// ErrOutvoted means that this member's state has diverged: its state hash differs from the majority's. It is the
+// member's fatal error. Until the exit, it is also the error of a refused [Request], which then had no effect.
 var ErrOutvoted = errors.New("replica: this member's state differs from that of a majority")
 
 func divergedError(cfg *Config, at raft.Index) error {
 	return fmt.Errorf("%w after entry %d. All members applied the same commands, so the cause is faulty memory or a bug. "+
 		"The data in %s can't be trusted; the member must rejoin and resynchronize from its peers. Test this machine's memory", ErrOutvoted, at, cfg.Dir)
+}
+
+// verdict records that this member is outvoted. From then on, the member's state must not reach a client or a peer,
+// however long the disk delays the exit. The actors share the verdict, so that it overtakes the apply actor's queue.
+type verdict struct{ outvoted atomic.Bool }
+
+// screen returns the reply that a client may get. A write with a withheld result has taken effect, so its error
+// is ambiguous.
+func (v *verdict) screen(reply Reply) Reply {
+	switch {
+	case reply.Err != nil || !v.outvoted.Load():
+		return reply
+	case reply.Result != nil:
+		return Reply{Err: ErrStopped}
+	}
+	return Reply{Err: ErrOutvoted}
 }
 
 // outvotedState tracks the shutdown of this member after its state hash was found to differ from the majority's. A
@@ -25,9 +43,11 @@ type outvotedState struct {
 }
 
 // outvotedBy begins this member's shutdown after the driver has found that its state hash differs from the
-// majority's. A leader gets two election timeouts to transfer leadership.
+// majority's. A leader gets two election timeouts to transfer leadership. Until then it still serves the requests that
+// followers forward, because a refusal would stop the healthy majority.
 func (c *Core) outvotedBy(ev OutvotedEvent) {
 	if c.outvoted.at == 0 {
+		c.verdict.outvoted.Store(true)
 		c.outvoted = outvotedState{at: ev.At.Index, until: c.now + uint64(2*c.cfg.ElectionTicks)}
 	}
 }

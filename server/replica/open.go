@@ -27,6 +27,7 @@ type Replica struct {
 	recovered     *wal.Recovered
 	damaged       []error // see DamagedSnapshots
 	loadRunner    snapshot.Runner
+	verdict       verdict
 	snapshotBytes atomic.Uint64 // see SnapshotBytesWritten
 }
 
@@ -81,7 +82,11 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 		}
 	}
 	if err != nil {
-		return nil, nil, cmp.Or(checkOutvotedBefore(cfg), err)
+		reason := cmp.Or(checkOutvotedBefore(cfg), err)
+		if errors.Is(err, wal.ErrFailed) {
+			reason = err // after ErrOutvoted the process would continue, and could repeat a sync that has failed
+		}
+		return nil, nil, reason
 	}
 	if rec.Cluster != cfg.Cluster || rec.Member != uint64(cfg.Member) {
 		err := fmt.Errorf("%w: %s holds member %x of cluster %x, this is member %x of cluster %x; check --name, --initial-cluster and --initial-cluster-token, or use another --data-dir",
@@ -121,7 +126,7 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	r.Apply = &Apply{
 		cfg: cfg, origin: origin, sinks: map[mvcc.StreamID]func([]mvcc.WatchResponse){},
 		sessions: newWatchSessions(), pending: newPending(), replay: replay{last: rec.Last},
-		open: r.loadState, snapshot: r.snapshotJob,
+		open: r.loadState, snapshot: r.snapshotJob, verdict: &r.verdict,
 	}
 	meta, bytes, err := r.restoreNewest(rec)
 	if err != nil {
@@ -144,6 +149,7 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	r.Core = &Core{
 		cfg: cfg, node: node, origin: origin, applied: meta.Last.Index, pendingFrom: 1,
 		applyCredit: cfg.ApplyBytesMax,
+		verdict:     &r.verdict,
 		snaps:       snapshots{newest: meta, bytes: bytes, recoveredFrom: rec.Snapshot.Last.Index, replayTo: node.Commit()},
 	}
 	r.Core.log.stats = log.Stats()

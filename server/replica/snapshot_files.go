@@ -78,8 +78,14 @@ func (r *Replica) OpenSnapshot(last raft.EntryID) (*snapshot.Sender, error) {
 	return r.dir.OpenToSend(last)
 }
 
-// NewestSnapshot opens the newest snapshot, for a peer that requests it directly rather than through Raft.
-func (r *Replica) NewestSnapshot() (*snapshot.Sender, error) { return r.dir.OpenNewestToSend() }
+// NewestSnapshot opens the newest snapshot, for a peer that requests it directly rather than through Raft. It returns
+// [ErrOutvoted] once the member's state is known to be wrong.
+func (r *Replica) NewestSnapshot() (*snapshot.Sender, error) {
+	if r.verdict.outvoted.Load() {
+		return nil, ErrOutvoted
+	}
+	return r.dir.OpenNewestToSend()
+}
 
 // ReceiveSnapshot starts to receive a peer's snapshot. When the transfer is complete, the driver calls
 // Finish on the receiver and sends the core a [SnapshotArrivedEvent].

@@ -235,6 +235,10 @@ func (c *Core) snapshotArrived(ev SnapshotArrivedEvent) {
 
 // send asks the driver to stream the newest snapshot to a follower.
 func (s *snapshots) send(c *Core, to raft.NodeID, out *Output) {
+	if c.outvoted.at != 0 {
+		c.node.SnapshotSent(to, raft.EntryID{}, false) // the next leader sends its own snapshot
+		return
+	}
 	if s.newest.Last.Index == 0 || s.unfitToSend(c.applied) {
 		s.damage.wanted = s.damage.found()
 		c.node.SnapshotSent(to, raft.EntryID{}, false) // no usable snapshot yet; Raft retries later

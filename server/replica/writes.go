@@ -35,6 +35,10 @@ func (c *Core) submit(r *Request) {
 		c.transfer(r)
 		return
 	}
+	if c.outvoted.at != 0 {
+		r.Done(Reply{Err: ErrOutvoted})
+		return
+	}
 	if err := c.checkOverload(r); err != nil {
 		r.Done(Reply{Err: err})
 		return

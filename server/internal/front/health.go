@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
+	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 func (f *Front) newHealthHandler() *healthHandler {
@@ -132,6 +133,9 @@ func (h *healthHandler) read(ctx context.Context, serializable bool) error {
 		defer stop()
 	}
 	_, err := h.member.View(ctx, !serializable)
+	if serializable && errors.Is(err, replica.ErrOutvoted) {
+		return nil // a restart would interrupt the write that records the divergence
+	}
 	switch cause := context.Cause(ctx); cause {
 	case errNoLeader, errNoRoom:
 		return cause

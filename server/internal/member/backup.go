@@ -37,13 +37,27 @@ func (m *Member) Backup(ctx context.Context) (api.Backup, error) {
 	return m.boundBackup(database, view.Bytes()), nil
 }
 
+// trustedBackup is a backup that fails once the member's state is found to be wrong.
+type trustedBackup struct {
+	*spillingBackup
+	trusted context.Context
+}
+
+func (b trustedBackup) Read(p []byte) (int, error) {
+	if err := context.Cause(b.trusted); err != nil {
+		return 0, err
+	}
+	return b.spillingBackup.Read(p)
+}
+
 // boundBackup limits the memory that a slow reader of db can keep in use. stateBytes is the size of the state.
-func (m *Member) boundBackup(db database, stateBytes int64) *spillingBackup {
-	return newSpillingBackup(db, spillOptions{
+func (m *Member) boundBackup(db database, stateBytes int64) trustedBackup {
+	backup := newSpillingBackup(db, spillOptions{
 		dir: m.set.DataDir, retainedMax: cmp.Or(m.set.Quota(), settings.DefaultQuotaBytes) / 8,
 		inUse: &m.published.backupSpilled, spilled: m.reportSpill,
 		freeBytes: platform.FreeBytes, reserve: spillWALReserve + stateBytes,
 	})
+	return trustedBackup{backup, m.driver.trusted}
 }
 
 // spillWALReserve is the disk space that must stay free for the WAL when a slow backup is written to a temporary

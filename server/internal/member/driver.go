@@ -32,6 +32,10 @@ type driver struct {
 	log       *slog.Logger
 	metrics   *metrics.Metrics
 
+	// trusted is canceled, with the cause replica.ErrOutvoted, when the member's state is found to be wrong.
+	trusted  context.Context
+	distrust context.CancelCauseFunc
+
 	walWrites, applyTurns longSteps
 	leaders               leaderChanges
 	pauses                pauses
@@ -65,6 +69,7 @@ type driver struct {
 
 func newDriver(r *replica.Replica, log *slog.Logger, m *metrics.Metrics) *driver {
 	d := &driver{replica: r, lowLoad: &lowload.Process, log: log, metrics: m, began: time.Now(), stop: make(chan struct{}), failed: make(chan struct{})}
+	d.trusted, d.distrust = context.WithCancelCause(context.Background())
 	for i := range d.mailboxes {
 		d.mailboxes[i] = newMailbox()
 	}

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"context"
 	"errors"
 	"sync"
 
@@ -169,6 +168,6 @@ func (d *driver) streamSnapshot(order replica.SnapshotOrder) (unreadable bool, e
 	defer file.Close()
 	d.log.Info("sending snapshot", "peer", order.To.String(), "last", order.Last.String(), "bytes", file.Size())
 	offer := tcp.SnapshotOffer{Term: order.Term, Meta: file.Meta(), Size: file.Size(), File: file.Digest()}
-	err = d.network.SendSnapshot(context.Background(), order.To, offer, file)
+	err = d.network.SendSnapshot(d.trusted, order.To, offer, file)
 	return file.Failed() != nil, err
 }

@@ -73,7 +73,8 @@ func (o *stateOrigin) confirm(at raft.Index) error {
 
 // StateCompared acts on the outcome of comparing the members' state hashes at the given entry.
 //   - If a majority agrees with this member, the agreement is recorded.
-//   - If a majority has a different hash, this member exits, and receives the majority's state after its next start.
+//   - If a majority has a different hash, this member stops serving and exits. It receives the majority's state after
+//     its next start.
 //   - If no hash has a majority, no member is stopped: writes continue, and an operator must investigate.
 func (m *Member) StateCompared(outcome replica.Comparison, at raft.EntryID) {
 	m.published.stateDiffers.Store(outcome == replica.StatesDiffer)
@@ -90,5 +91,10 @@ func (m *Member) StateCompared(outcome replica.Comparison, at raft.EntryID) {
 	case replica.StatesOutvoted:
 		m.log.Error("state hash differs from the majority's; resynchronizing from peers", "entry", at.String())
 		m.driver.post(replica.OutvotedEvent{At: at})
+		m.driver.distrust(replica.ErrOutvoted)
 	}
 }
+
+// Outvoted returns a channel that is closed when a majority is found to have a different state. The member then refuses
+// requests, and fails once it has recorded the divergence on its disk.
+func (m *Member) Outvoted() <-chan struct{} { return m.driver.trusted.Done() }
