@@ -267,6 +267,9 @@ type jobRun struct {
 // runJob schedules the steps of a job until it is done.
 func (n *Node) runJob(j replica.Job) {
 	n.w.count.add("jobs " + j.Name)
+	if j.Name == "snapshot" {
+		n.checker.names.snapshotFailed = false
+	}
 	r := &jobRun{node: n, job: j}
 	r.step, r.task = r.beginStep, task{run: func() { r.done, r.err = r.job.Step() }, done: r.endStep}
 	n.later(n.w.nodeDraw.Between(20, 500), eventJob, r.step)
@@ -432,6 +435,7 @@ func (ck *nodeChecker) afterCore(t *turnInfo, out *replica.Output) {
 	ck.checkSearch(t.refused, out.Trace)
 	ck.checkCut(out.Events)
 	ck.checkOffers(out.Snapshots)
+	ck.checkCondemned(out.Snapshots)
 	ck.checkDisowned(out.Trace)
 	ck.checkIgnoresOld(n.actors[replica.ToCore].events, out.Trace)
 	ck.checkMonotonic(term, commit)

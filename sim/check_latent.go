@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
@@ -17,9 +18,9 @@ type latentFault struct {
 	recent []string
 }
 
-// seeksLatentFaults reports whether the checks apply. Members that skip syncs or omit a rule promise less than the
-// checks require.
-func (w *World) seeksLatentFaults() bool { return w.latent == nil && !w.promisesLess }
+// seeksLatentFaults reports whether the checks apply. Members that omit a lesson's rule promise less than the checks
+// require.
+func (w *World) seeksLatentFaults() bool { return w.latent == nil && !w.withoutRule }
 
 // latent records a violation of a safety property, without ending the run.
 func (ck *nodeChecker) latent(check, format string, args ...any) {
@@ -78,10 +79,37 @@ func (ck *nodeChecker) inspectBefore(op disk.Op, f *disk.Fault) {
 func (ck *nodeChecker) noteOperation(op disk.Op, err error) {
 	ck.names.note(op, err, ck.n.life)
 	ck.noteReaction(op, err)
-	if ck.n.disk.misread && op.NewName == dataDir+"/readmission.json" {
-		ck.misled = true
+	ck.noteCopyMark(op, err)
+	if op.Kind == disk.OpTruncate && err == nil {
+		ck.checkTruncated(op)
+	}
+	if ck.n.up {
+		ck.checkSegmentOrder(op, err)
+	} else {
+		ck.noteStartOperation(op)
 	}
 }
+
+func (ck *nodeChecker) noteStartOperation(op disk.Op) {
+	if op.Kind == disk.OpWrite {
+		ck.names.noteStep(ck.n.life)
+	}
+	switch {
+	case !ck.n.disk.misread:
+	case op.NewName == readmissionNote:
+		ck.misled.asked = true
+	case strings.HasPrefix(op.NewName, setAsideDir):
+		ck.misled.moved = true
+	}
+}
+
+// misled records the lasting effects of a start that has taken failed reads for damage.
+type misled struct {
+	asked bool // the member has asked to rejoin, and hasn't rejoined yet; the request may still take effect
+	moved bool // the member has set files aside, and hasn't completed a start since
+}
+
+func (m misled) any() bool { return m.asked || m.moved }
 
 const checkExplained = "S4 only injected damage is repaired"
 
@@ -89,8 +117,11 @@ const checkExplained = "S4 only injected damage is repaired"
 // Otherwise the member's own code has lost data, and the peers would hide that loss.
 func (ck *nodeChecker) checkRepairExplained() {
 	n := ck.n
+	if n.w.plan.unsynced() {
+		return // a power loss can cost acknowledged entries
+	}
 	// A machine that has never run the member has no data to lose.
-	if !n.damage.present && !n.disk.misread && !ck.misled && n.incarnation != 0 {
+	if !n.damage.present && !n.disk.misread && !ck.misled.any() && n.incarnation != 0 {
 		ck.latent(checkExplained, "n%d needs a repair or a rejoin, but its disk has no injected damage and no read has failed; its durable state was %s", n.id, ck.shadow.text())
 	}
 }

@@ -82,14 +82,57 @@ func TestLatentFaults(t *testing.T) {
 			must(t, n.fs.SyncDir(snapDir))
 			n.checker.checkStartNames()
 		}},
+		"a start that ignores a failed rename": {"S6", func(t *testing.T, n *Node) {
+			f, _ := writeTemporary(t, n)
+			must(t, f.SyncData())
+			failOnce(n, disk.OpRename)
+			_ = n.fs.Rename("data/x.tmp", "data/x.json")
+			n.checker.checkStartNames()
+		}},
+		"a request before the sync of a note's name": {"S6", func(t *testing.T, n *Node) {
+			f, _ := writeTemporary(t, n)
+			must(t, f.SyncData())
+			must(t, n.fs.Rename("data/x.tmp", "data/x.json"))
+			n.checker.names.noteStep(n.life)
+			must(t, n.fs.SyncDir("data"))
+			n.checker.checkStartNames()
+		}},
+		"a snapshot that was never renamed": {"S6", func(t *testing.T, n *Node) {
+			n.disk.unreported[snapshotReceived] = ""
+			n.checker.checkSnapshots(snapshotReceived)
+		}},
+		"a truncated spare that could be a segment again": {"S5", func(t *testing.T, n *Node) {
+			f, err := n.fs.Create("data/x.wal")
+			must(t, err)
+			must(t, n.fs.Rename("data/x.wal", "data/x.spare"))
+			must(t, f.Truncate(0))
+		}},
 		"a record of a copy that is not synced": {"S6", func(t *testing.T, n *Node) {
 			_, err := n.fs.Create(snapDir + "/copied-1")
 			must(t, err)
 			n.checker.checkCopyMarked()
 		}},
+		"a repair that drops an uncommitted entry": {"S1", func(t *testing.T, n *Node) {
+			s := n.checker.shadow.clone()
+			for range 1000 {
+				s.log = append(s.log, entryDigest{term: s.end().Term})
+			}
+			n.checker.checkTailOverruled([]shadow{s})
+		}},
+		"a lost write that costs earlier entries": {"S1", func(t *testing.T, n *Node) {
+			n.noteLostWrite()
+			n.disk.beforeLoss.Index += 1000
+			n.checker.checkOnlyLastWriteLost()
+		}},
+		"a segment that is left unsynced": {"S7", func(t *testing.T, n *Node) {
+			n.completed(disk.Op{Kind: disk.OpWrite, Name: "data/1.wal"}, nil)
+			n.completed(disk.Op{Kind: disk.OpWrite, Name: "data/2.wal"}, nil)
+		}},
 		"a term that is not on the disk": {"S7", func(t *testing.T, n *Node) {
 			n.checker.shadow.hard.Term++
-			n.checker.checkPowerCut("now")
+			for range 100 { // a large disk has only a share of the trials
+				n.checker.checkPowerCut("now")
+			}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

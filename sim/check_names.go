@@ -1,11 +1,14 @@
 package sim
 
 import (
+	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/snapshot"
 )
 
 // nameRecord follows a disk's operations for properties S5 and S6.
@@ -14,51 +17,61 @@ type nameRecord struct {
 	holes map[string]int64
 	// unsynced lists the changes of names on which a member relies, until their directories are synced.
 	unsynced []nameChange
+	// failed lists such changes that have failed, until they are repeated successfully.
+	failed []nameChange
+	// overtaken is the last change that was still unsynced when its start took a further step.
+	overtaken nameChange
+	// recycled lists the renames from segments to spare files, until the directory is synced.
+	recycled []nameChange
+	// snapshotFailed is set if the latest snapshot job has failed to rename its file.
+	snapshotFailed bool
 }
 
 // nameChange is the part of an operation that a sync of dir makes durable.
 type nameChange struct {
 	op   disk.Op
 	dir  string
-	life uint64 // the process that made the change
+	life uint64 // the process that relies on the change
 }
+
+const (
+	// incomingDir holds the snapshots that a repair has fetched. A repair can fetch them again.
+	incomingDir     = dataDir + "/snap.incoming"
+	readmissionNote = dataDir + "/readmission.json"
+)
 
 func isTemporary(name string) bool { return isOneOf(path.Ext(name), ".tmp", ".part", ".new", ".spare") }
 
 // isCopyMark reports whether the file records that the state was copied from a peer.
 func isCopyMark(name string) bool { return strings.HasPrefix(path.Base(name), "copied-") }
 
+// reliedChanges returns the changes of names in an operation on which a member relies.
+func reliedChanges(op disk.Op, life uint64) []nameChange {
+	switch {
+	case op.Kind == disk.OpCreate && isCopyMark(op.Name),
+		op.Kind == disk.OpRemove && path.Ext(op.Name) == ".json": // a note that returns would repeat its step
+		return []nameChange{{op, path.Dir(op.Name), life}}
+	case op.Kind == disk.OpRename && !isTemporary(op.NewName) && path.Dir(op.NewName) != incomingDir:
+		return []nameChange{{op, path.Dir(op.NewName), life}, {op, path.Dir(op.Name), life}}
+	}
+	return nil
+}
+
 // note records a completed operation of the process life.
 func (r *nameRecord) note(op disk.Op, err error, life uint64) {
-	if op.Kind == disk.OpWrite && isTemporary(op.Name) {
-		r.noteWrite(op, err)
-	}
-	if err != nil {
-		return
-	}
 	switch op.Kind {
-	case disk.OpCreate:
-		delete(r.holes, op.Name)
-		if isCopyMark(op.Name) {
-			r.unsynced = append(r.unsynced, nameChange{op, path.Dir(op.Name), life})
-		}
-	case disk.OpRemove:
-		if path.Ext(op.Name) == ".json" { // a note that returns would repeat its step; other files are only garbage
-			r.unsynced = append(r.unsynced, nameChange{op, path.Dir(op.Name), life})
-		}
-	case disk.OpRename:
-		delete(r.holes, op.NewName)
-		if !isTemporary(op.NewName) {
-			r.unsynced = append(r.unsynced, nameChange{op, path.Dir(op.NewName), life}, nameChange{op, path.Dir(op.Name), life})
-		}
+	case disk.OpWrite:
+		r.noteWrite(op, err)
 	case disk.OpSyncDir:
-		r.unsynced = slices.DeleteFunc(r.unsynced, func(c nameChange) bool { return c.dir == op.Name && c.op.N < op.N })
+		r.noteSyncDir(op, err, life)
+	case disk.OpCreate, disk.OpRename, disk.OpRemove:
+		r.noteChange(op, err, life)
 	}
 }
 
 // noteWrite records the hole that a failed write leaves, until the file is written again from that offset or before.
 func (r *nameRecord) noteWrite(op disk.Op, err error) {
-	if hole, has := r.holes[op.Name]; has && op.Offset > hole {
+	if hole, has := r.holes[op.Name]; has && op.Offset > hole || !isTemporary(op.Name) {
 		return
 	}
 	if err == nil {
@@ -69,6 +82,55 @@ func (r *nameRecord) noteWrite(op disk.Op, err error) {
 		r.holes = map[string]int64{}
 	}
 	r.holes[op.Name] = op.Offset
+}
+
+func (r *nameRecord) noteSyncDir(op disk.Op, err error, life uint64) {
+	switch {
+	case err == nil:
+		covered := func(c nameChange) bool { return c.dir == op.Name && c.op.N < op.N }
+		r.unsynced = slices.DeleteFunc(r.unsynced, covered)
+		r.recycled = slices.DeleteFunc(r.recycled, covered)
+	default:
+		for i, c := range r.unsynced {
+			if c.life == life && mayGiveUp(c.op, err) {
+				r.unsynced[i].life = 0
+			}
+		}
+	}
+}
+
+// mayGiveUp reports whether a start may continue without a change that has met an error. On a full disk it tries another
+// repair, and without its note it sends no request to rejoin.
+func mayGiveUp(op disk.Op, err error) bool {
+	return errors.Is(err, disk.ErrNoSpace) || op.NewName == readmissionNote
+}
+
+func (r *nameRecord) noteChange(op disk.Op, err error, life uint64) {
+	same := func(c nameChange) bool { return c.op.Kind == op.Kind && c.op.Name == op.Name }
+	switch {
+	case errors.Is(err, disk.ErrIO) && !mayGiveUp(op, err):
+		r.snapshotFailed = r.snapshotFailed || strings.HasSuffix(op.Name, ".snap.tmp") && op.Kind == disk.OpRename
+		r.failed = append(r.failed, reliedChanges(op, life)...)
+	case errors.Is(err, disk.ErrExist): // the process takes over the file of an earlier process
+		if i := slices.IndexFunc(r.unsynced, same); i >= 0 {
+			r.unsynced[i].life = life
+		}
+	case err == nil:
+		r.failed = slices.DeleteFunc(r.failed, same)
+		r.unsynced = append(r.unsynced, reliedChanges(op, life)...)
+		delete(r.holes, op.Name)
+		if isLog(op) && path.Ext(op.NewName) == ".spare" {
+			r.recycled = append(r.recycled, nameChange{op, path.Dir(op.NewName), life})
+		}
+	}
+}
+
+// noteStep records that the start of the process life writes to a file or contacts a peer. Such a step may depend on
+// each earlier step, because a start is sequential.
+func (r *nameRecord) noteStep(life uint64) {
+	if i := slices.IndexFunc(r.unsynced, func(c nameChange) bool { return c.life == life }); i >= 0 {
+		r.overtaken = r.unsynced[i]
+	}
 }
 
 const checkWhole = "S5 a file is whole and durable when it is renamed"
@@ -92,14 +154,53 @@ func (ck *nodeChecker) checkRenamed(op disk.Op) {
 	}
 }
 
+// checkTruncated checks that a power loss can't give a truncated file its former name as a segment (property S5).
+func (ck *nodeChecker) checkTruncated(op disk.Op) {
+	if i := slices.IndexFunc(ck.names.recycled, func(c nameChange) bool { return c.op.NewName == op.Name }); i >= 0 {
+		ck.latent(checkWhole, "%s is truncated, but %v", op.Name, ck.names.recycled[i])
+	}
+}
+
 const checkNames = "S6 names are durable when success is reported"
 
-// checkStartNames checks that the names that a process has changed are durable when its start succeeds (property S6).
+func (c nameChange) String() string {
+	return fmt.Sprintf("%s was not synced after operation %v", c.dir, c.op)
+}
+
+// checkStartNames checks a start that has succeeded (property S6). Each change of a name must have succeeded, and must
+// have been durable before the next step. So must the name of the snapshot on which the WAL depends.
 func (ck *nodeChecker) checkStartNames() {
-	for _, c := range ck.names.unsynced {
-		if c.life == ck.n.life {
-			ck.latent(checkNames, "the start has succeeded, but %s was not synced after operation %v", c.dir, c.op)
+	n, r := ck.n, &ck.names
+	r.noteStep(n.life)
+	if r.overtaken.life == n.life {
+		ck.latent(checkNames, "the start has continued and succeeded, but %v", r.overtaken)
+	}
+	for _, c := range r.failed {
+		if c.life == n.life {
+			ck.latent(checkNames, "the start has succeeded, but operation %v has failed", c.op)
 		}
+	}
+	r.failed = nil
+	needed := path.Join(snapDir, snapshot.FileName(n.rep.Recovered().Snapshot.Last))
+	if slices.ContainsFunc(r.unsynced, func(c nameChange) bool { return c.op.NewName == needed }) {
+		ck.checkSnapshotName(needed)
+	}
+}
+
+// checkSnapshotName checks that a snapshot with an unsynced rename has replaced a durable file of the same name.
+func (ck *nodeChecker) checkSnapshotName(name string) {
+	n := ck.n
+	durable := n.fs.Crash(n.w.cuts.draw.Rand, disk.CrashOptions{DropAll: true})
+	if _, err := durable.SizeOf(name); err != nil && n.rep.Recovered().First > 1 && !n.damage.ever {
+		ck.latent(checkNames, "the start has succeeded, but a power loss could lose %s, on which the WAL depends", name)
+	}
+}
+
+// checkSnapshotRenamed checks that a reported snapshot has its final name (property S6). A job that the member has
+// abandoned renames nothing, and succeeds too.
+func (ck *nodeChecker) checkSnapshotRenamed(origin snapshotOrigin, name string) {
+	if name == "" && (origin == snapshotReceived || ck.names.snapshotFailed) {
+		ck.latent(checkNames, "a snapshot was reported as %v, but no file has got its final name", origin)
 	}
 }
 
@@ -107,7 +208,7 @@ func (ck *nodeChecker) checkStartNames() {
 func (ck *nodeChecker) checkCopyMarked() {
 	for _, c := range ck.names.unsynced {
 		if isCopyMark(c.op.Name) && c.op.Kind == disk.OpCreate {
-			ck.latent(checkNames, "a snapshot was reported as received, but %s was not synced after operation %v", c.dir, c.op)
+			ck.latent(checkNames, "a snapshot was reported as received, but %v", c)
 		}
 	}
 }

@@ -20,6 +20,8 @@ type cutSampler struct {
 
 const (
 	cutRarity = 2
+	// cutBytes bounds the average size of a trial: a disk with n times this size has one trial in n+1.
+	cutBytes = 2 << 20
 	// startCutPercent of the ordinary starts end with a trial.
 	startCutPercent = 20
 	// changesAfterError is the number of changes to the disk that count as the reaction to a failed change.
@@ -59,6 +61,8 @@ func (ck *nodeChecker) noteReaction(op disk.Op, err error) {
 	}
 }
 
+const checkPromises = "S7 a power cut would keep all promises"
+
 // checkPowerCut cuts the power of a copy of the disk. The member must recover from that copy, without its peers, all
 // that it has promised (property S7).
 func (ck *nodeChecker) checkPowerCut(when string) {
@@ -67,6 +71,9 @@ func (ck *nodeChecker) checkPowerCut(when string) {
 		return
 	}
 	d := n.w.cuts.draw
+	if d.Int64N(1+n.fs.Used()/cutBytes) != 0 {
+		return
+	}
 	fs := n.fs.Crash(d.Rand, pick(d, disk.CrashOptions{DropAll: true}, disk.CrashOptions{TearAll: true}, disk.CrashOptions{}))
 	fs.SetSpace(-1)
 	err := readNotes(fs)
@@ -74,15 +81,34 @@ func (ck *nodeChecker) checkPowerCut(when string) {
 		err = ck.recoverCopy(fs, d)
 	}
 	if err != nil {
-		ck.latent("S7 a power cut would keep all promises", "after a power cut %s: %v", when, err)
+		ck.latent(checkPromises, "after a power cut %s: %v", when, err)
 	}
 }
 
 // knowsDurableState reports whether the shadow describes the disk. The shadow doesn't while a start creates the WAL,
-// forces a new cluster, or reacts to a failed read.
+// forces a new cluster, or reacts to a failed read, nor if the member runs without syncs.
 func (ck *nodeChecker) knowsDurableState() bool {
 	n := ck.n
-	return n.incarnation != 0 && n.force != forceAsked && !ck.misled && (n.up || !n.disk.misread)
+	if n.w.plan.unsynced() {
+		return false
+	}
+	return n.incarnation != 0 && n.force != forceAsked && !ck.misled.any() && (n.up || !n.disk.misread)
+}
+
+// checkSegmentOrder checks that a running member syncs a segment before it writes to the next (property S7). The next
+// segment's first batch declares the whole earlier log durable, even if the member runs without syncs.
+func (ck *nodeChecker) checkSegmentOrder(op disk.Op, err error) {
+	dirty := &ck.n.disk.dirtySegment
+	switch {
+	case !isLog(op) || err != nil:
+	case op.Kind == disk.OpWrite:
+		if *dirty != "" && *dirty != op.Name {
+			ck.latent(checkPromises, "%s is written before %s is synced", op.Name, *dirty)
+		}
+		*dirty = op.Name
+	case op.Kind == disk.OpSync && op.Name == *dirty:
+		*dirty = ""
+	}
 }
 
 // readNotes returns an error if a note in the data directory is unreadable.

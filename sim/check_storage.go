@@ -41,6 +41,7 @@ func (ck *nodeChecker) checkStarted(s *recovery.Started) {
 	if n.damage.oldDisk != nil && n.damage.oldDisk.nonce == 0 {
 		ck.findWitnesses()
 	}
+	ck.misled.moved = false
 	ck.checkSnapshotsExplained()
 	ck.checkStartNames()
 	if repaired || s.Rejoined || n.w.cuts.draw.Percent(startCutPercent) {
@@ -56,7 +57,7 @@ func (ck *nodeChecker) rejoined() {
 	ck.shadow.init()
 	ck.disks.released, n.damage.oldDisk, n.damage.memory = len(ck.disks.lost), nil, memorySound
 	n.disk.unproven = proofThere
-	ck.misled = false
+	ck.misled.asked, ck.copied = false, 0
 	n.damage.markRepaired()
 	n.w.count.add("members taken in again")
 }
@@ -108,12 +109,14 @@ func (ck *nodeChecker) checkRecovered(repaired bool) {
 		// Recovery can't tell that from a torn write (docs/reference/log-format.md, recovery step 6). Only entries
 		// can be lost this way, because terms and votes are written twice.
 		w.count.add("losses that nothing can tell")
+		ck.checkOnlyLastWriteLost()
 		ck.loseDisk()
 		ck.adoptShadow(found)
 	case lostPower && w.plan.unsynced() && ck.shadow.keeps(found):
 		ck.loseUnsynced(found)
 	case repaired:
 		ck.checkRewritten(found)
+		ck.checkTailOverruled(outcomes)
 		if !holdsEntry(node, ck.shadow.end()) {
 			w.count.add(countTailReplaced)
 		}
@@ -226,6 +229,7 @@ func (ck *nodeChecker) checkSnapshots(origin snapshotOrigin) {
 	n := ck.n
 	reported := n.disk.unreported[origin]
 	n.disk.unreported[origin] = ""
+	ck.checkSnapshotRenamed(origin, reported)
 	if n.damage.present {
 		return // the disk may lose synced writes
 	}
@@ -406,6 +410,26 @@ func (ck *nodeChecker) checkRewritten(found raft.Status) {
 		if id.Index >= found.First && ck.shadow.holds(id) && !holdsEntry(raftOf(n.rep), id) {
 			n.w.unsafe(checkLastCopy, uint8(n.id), "n%d dropped the committed entry %v during its start", n.id, id)
 		}
+	}
+}
+
+// checkTailOverruled checks that a repair has kept the uncommitted entries too, unless a committed entry excludes them
+// (property S1). The leader may still count the member's acknowledgement of those entries.
+func (ck *nodeChecker) checkTailOverruled(outcomes []shadow) {
+	node, log := raftOf(ck.n.rep), ck.n.w.oracle.log
+	keptOrOverruled := func(o shadow) bool {
+		last := min(o.last(), raft.Index(len(log)))
+		return holdsEntry(node, o.end()) || last > 0 && !o.holds(raft.EntryID{Index: last, Term: log[last-1].term})
+	}
+	if !slices.ContainsFunc(outcomes, keptOrOverruled) {
+		ck.latent("S1 a repair keeps the entries that may commit", "the log ends at %v, but the durable state was %s", endOf(node), ck.shadow.text())
+	}
+}
+
+// checkOnlyLastWriteLost checks that an undetectable loss of the newest write has cost no earlier entry (property S1).
+func (ck *nodeChecker) checkOnlyLastWriteLost() {
+	if node, before := raftOf(ck.n.rep), ck.n.disk.beforeLoss; !holdsEntry(node, before) {
+		ck.latent("S1 a lost write costs no earlier entry", "the log ends at %v, but was durable up to %v before the lost write", endOf(node), before)
 	}
 }
 

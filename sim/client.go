@@ -285,8 +285,9 @@ func (c *client) replied(o *op, rep replica.Reply) {
 	if o.kind == opKeepAlive && !o.clearing {
 		n.checker.checkRenewalRefusal(o)
 	}
+	n.checker.checkWithheld(o, rep)
 	if n.damage.memory == memorySpoilt {
-		return // a corrupt member's responses are discarded
+		return // the client has lost its connection (see doSpoil), and no member can avoid wrong responses before its verdict
 	}
 	if rep.View != nil && o.query != nil {
 		c.readLater(o, rep)

@@ -108,7 +108,7 @@ func (s *watchStream) open() {
 	if s.story != nil && s.story.on != nil {
 		n, s.story.on = s.story.on, nil
 	}
-	if !n.up || !n.reachable() {
+	if !n.up || !n.reachable() || n.checker.condemned { // the server of an outvoted member accepts no stream
 		s.reconnect(100 * millisecond)
 		return
 	}
@@ -116,7 +116,10 @@ func (s *watchStream) open() {
 	s.id = mvcc.StreamID(s.idBase + s.opened*100 + uint64(s.index))
 	s.arrives, s.asked, s.denied = w.now, nil, nil
 	opened := s.opened
-	n.enqueue(replica.WatchOpenEvent{Stream: s.id, Sink: func(rs []mvcc.WatchResponse) { s.sink(opened, rs) }})
+	n.enqueue(replica.WatchOpenEvent{Stream: s.id, Sink: func(rs []mvcc.WatchResponse) {
+		n.checker.checkWatchWithheld()
+		s.sink(opened, rs)
+	}})
 	s.room, s.fragment = w.plan.Load.WatchCredit+len(s.watchers), 0
 	n.enqueue(replica.WatchGrantEvent{Stream: s.id, Credit: mvcc.Credit{
 		Responses: s.room, Bytes: math.MaxInt / 2, // bounded by responses alone

@@ -22,9 +22,7 @@ type nodeChecker struct {
 	cutFor raft.EntryID
 	// unread identifies the snapshot that this process knows to be unreadable, until a new snapshot is written.
 	unread raft.EntryID
-	// misled is set from a request to rejoin after a failed read until the rejoin. The request may take effect although
-	// the disk has become readable.
-	misled bool
+	misled misled
 	names  nameRecord
 	// reacting is positive during the first changes to the disk after a failed change.
 	reacting int
@@ -57,4 +55,8 @@ type nodeChecker struct {
 	// outvotedAt is when the process first learned that its state differs from the majority's, or 0. A fault
 	// of the disk restarts this time.
 	outvotedAt int64
+	// condemned is set once the process's core has taken that verdict.
+	condemned bool
+	// copied is the last entry of a state that came from a peer's snapshot and is not confirmed yet, or 0.
+	copied raft.Index
 }

@@ -28,7 +28,7 @@ func (ck *nodeChecker) notePowerLoss() {
 		}
 	}
 	ck.lostPower = true
-	ck.names.unsynced = nil
+	ck.names.unsynced, ck.names.recycled = nil, nil
 }
 
 // loseUnsynced accepts a recovered log that lost unsynced entries in a power loss, and treats the disk as reverted.
