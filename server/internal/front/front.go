@@ -60,6 +60,8 @@ type Member interface {
 	MemoryExhausted() bool
 	// Draining returns a channel that is closed when long-lived streams, such as watches, must end.
 	Draining() <-chan struct{}
+	// Outvoted is closed once the member refuses requests because its state differs from the majority's.
+	Outvoted() <-chan struct{}
 }
 
 // New returns the servers for a member's addresses.

@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 func (f *Front) newHealthHandler() *healthHandler {
@@ -133,7 +132,7 @@ func (h *healthHandler) read(ctx context.Context, serializable bool) error {
 		defer stop()
 	}
 	_, err := h.member.View(ctx, !serializable)
-	if serializable && errors.Is(err, replica.ErrOutvoted) {
+	if serializable && h.outvoted() {
 		return nil // a restart would interrupt the write that records the divergence
 	}
 	switch cause := context.Cause(ctx); cause {
@@ -143,6 +142,15 @@ func (h *healthHandler) read(ctx context.Context, serializable bool) error {
 		return nil
 	}
 	return api.ToGRPC(err)
+}
+
+func (h *healthHandler) outvoted() bool {
+	select {
+	case <-h.member.Outvoted():
+		return true
+	default:
+		return false
+	}
 }
 
 // leaderPause is the interval at which a waiting probe polls the member's status.

@@ -28,7 +28,9 @@ func (m lagging) View(ctx context.Context, _ bool) (*state.View, error) {
 	return nil, ctx.Err()
 }
 func (m lagging) ReplayProgress() uint64 { return 0 }
-func (m lagging) Status() api.Status     { return api.Status{DiskFull: m.full} }
+
+func (m lagging) Outvoted() <-chan struct{} { return nil }
+func (m lagging) Status() api.Status        { return api.Status{DiskFull: m.full} }
 func (m lagging) Report() reason.Report {
 	return reason.Report{Conditions: []reason.Condition{{Code: reason.DiskFull, Text: "the disk is full"}}}
 }
@@ -58,6 +60,7 @@ type readable struct {
 
 func (m readable) View(context.Context, bool) (*state.View, error) { return nil, nil }
 func (m readable) ReplayProgress() uint64                          { return 0 }
+func (m readable) Outvoted() <-chan struct{}                       { return nil }
 func (m readable) Status() api.Status                              { return m.status }
 func (m readable) Report() reason.Report {
 	return reason.Report{Conditions: m.conditions, Alarms: m.alarms}
@@ -140,6 +143,8 @@ type replaying struct {
 	began      time.Time
 	stuckAfter time.Duration
 }
+
+func (m replaying) Outvoted() <-chan struct{} { return nil }
 
 func (m replaying) ReplayProgress() uint64 {
 	return uint64(min(time.Since(m.began), m.stuckAfter) / (100 * time.Millisecond))
