@@ -124,11 +124,7 @@ func (v *statusView) print(rows []memberStatus) error {
 	if v.out.JSON {
 		return json.NewEncoder(v.out.W).Encode(rows)
 	}
-	err := printStatus(v.out.W, rows, v.color)
-	if events := eventsOf(rows); len(events) > 0 {
-		fmt.Fprintf(v.notes, "\n%s\n", strings.Join(events, "\n"))
-	}
-	return err
+	return printStatus(v.out.W, v.notes, rows, v.color)
 }
 
 var errNoLogin = errors.New("login is impossible without a quorum, so only the endpoints' public reports are shown")
@@ -181,7 +177,8 @@ func (v *statusView) watch(ctx context.Context, every time.Duration) error {
 	}
 }
 
-func printStatus(w io.Writer, rows []memberStatus, color bool) error {
+// printStatus prints the table, the links, past events (to notes), and last the findings with their next steps.
+func printStatus(w, notes io.Writer, rows []memberStatus, color bool) error {
 	table := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(table, "ENDPOINT\tNAME\tID\tROLE\tSTATE\tTERM\tINDEX\tAPPLIED\tREVISION\tSIZE\tCLUSTER\tLINEAGE\tRELEASE")
 	for _, r := range rows {
@@ -196,10 +193,15 @@ func printStatus(w io.Writer, rows []memberStatus, color bool) error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	var text strings.Builder
 	if line := linksLine(linksOf(rows)); line != "" {
-		fmt.Fprintf(&text, "\n%s\n", line)
+		if _, err := fmt.Fprintf(w, "\n%s\n", line); err != nil {
+			return err
+		}
 	}
+	if events := eventsOf(rows); len(events) > 0 {
+		fmt.Fprintf(notes, "\n%s\n", strings.Join(events, "\n"))
+	}
+	var text strings.Builder
 	for _, f := range findingsOf(rows) {
 		if color && f.Problem {
 			f.Headline = "\x1b[1;31m" + f.Headline + "\x1b[0m"

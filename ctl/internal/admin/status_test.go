@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -171,7 +173,22 @@ func TestMemberShowsItsRelease(t *testing.T) {
 
 	older, page := memberStatus{State: "ok"}, new(strings.Builder)
 	older.addReport(&reason.Report{Member: "1", Lineage: "abcdef1"})
-	if err := printStatus(page, []memberStatus{older}, false); err != nil || !strings.Contains(page.String(), "abcdef1  -\n") {
+	if err := printStatus(page, page, []memberStatus{older}, false); err != nil || !strings.Contains(page.String(), "abcdef1  -\n") {
 		t.Errorf("want a dash for an older release, got %v and\n%s", err, page)
+	}
+}
+
+// The next step comes last on a terminal, whether or not the failed member was the leader.
+func TestEventsPrecedeFindings(t *testing.T) {
+	rows := []memberStatus{rowOfMember(1, "a", silent(errors.New("refused"))), rowOfMember(2, "b"), rowOfMember(3, "c")}
+	rows[1].Pause = &reason.Pause{Seconds: 2, Count: 1}
+	judge(rows)
+	var page bytes.Buffer
+	if err := printStatus(&page, &page, rows, false); err != nil {
+		t.Fatal(err)
+	}
+	event, finding := strings.Index(page.String(), "b was paused"), strings.Index(page.String(), "a is away")
+	if event < 0 || finding < event {
+		t.Errorf("the event must precede the finding:\n%s", page.String())
 	}
 }
