@@ -3,11 +3,11 @@ package replica
 import (
 	"errors"
 	"math/rand/v2"
-	"time"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/window"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/vfs"
@@ -340,9 +340,9 @@ type (
 		work int64
 		// bulk is the growth of Apply.netBulk since the last snapshot began.
 		bulk int64
-		// cost is the cost of the commands applied since the last AppliedEvent (see [state.State.Cost]), and completed
+		// cost describes the commands applied since the last AppliedEvent (see [state.State.Cost]), and completed
 		// lists this member's requests that have completed since. A pointer keeps the event comparable.
-		cost      time.Duration
+		cost      window.Report
 		completed *[]*Request
 		auth      *auth.View // as of Index
 	}

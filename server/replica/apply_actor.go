@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/internal/window"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -52,7 +52,7 @@ type Apply struct {
 	// committedAt is that of the applyEvent that is being applied.
 	committedAt int64
 	// cost and completed are for the next AppliedEvent.
-	cost       time.Duration
+	cost       window.Report
 	completed  []*Request
 	answered   uint64 // number of confirmed reads and lease requests that have completed or timed out
 	continuing bool   // a continueEvent is queued
@@ -189,7 +189,9 @@ func (a *Apply) report(out *Output) {
 	if completed := a.completed; len(completed) > 0 {
 		ev.completed, a.completed = &completed, nil
 	}
-	ev.cost, a.cost = a.cost, 0
+	ev.cost = a.cost
+	ev.cost.Longest = a.state.TakeHighestCost()
+	a.cost = window.Report{}
 	out.Events = append(out.Events, ev)
 }
 
@@ -235,7 +237,8 @@ func (a *Apply) apply(ev applyEvent, out *Output) {
 		}
 	}
 	_, costAfter := a.state.Cost()
-	a.unreported, a.cost = a.unreported+ev.Bytes, a.cost+costAfter-costBefore
+	a.unreported += ev.Bytes
+	a.cost.All += costAfter - costBefore
 	a.owe(ev.Bytes, a.state.Store().Changes()-changes)
 	a.signalLate()
 	a.compacting = true // checking is cheap when there is nothing to compact
@@ -289,8 +292,10 @@ func splitURLs(address string) []string {
 }
 
 // awaited reports whether a request was submitted to this member since its last start.
-func (a *Apply) awaited(id state.RequestID) bool {
-	return id.Member == a.origin.Member && id.Incarnation == a.origin.Incarnation && id.Boot == a.origin.Boot
+func (a *Apply) awaited(id state.RequestID) bool { return sameProcess(id, a.origin) }
+
+func sameProcess(a, b state.RequestID) bool {
+	return a.Member == b.Member && a.Incarnation == b.Incarnation && a.Boot == b.Boot
 }
 
 // readLocal serves a serializable read.
@@ -311,8 +316,11 @@ func (a *Apply) reply(id state.RequestID, r *state.Result) {
 	if r.Err == state.ErrDuplicate {
 		return // the command is in the log twice; the client got its reply from the first occurrence
 	}
+	cost, _ := a.state.Cost()
+	a.cost.Own += cost
+	a.cost.OwnLongest = max(a.cost.OwnLongest, cost)
 	if req := a.pending.take(id.Seq); req != nil {
-		req.turn.cost, _ = a.state.Cost()
+		req.turn.cost = cost
 		if req.Timing != nil {
 			req.Timing.Agreed.Store(a.committedAt)
 			req.Timing.Cost.Store(int64(req.turn.cost))

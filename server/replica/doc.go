@@ -40,9 +40,9 @@
 // # Turns
 //
 // A write is proposed or forwarded only after it has been admitted. Each member bounds
-// the estimated cost of its admitted writes (window.go), and its waiting clients take
-// turns by cost (turns.go). A member whose apply actor lags asks its peers to pause
-// their busy clients (lag.go).
+// the cost and the bytes of its admitted writes (package window, commits.go), and its
+// waiting clients take turns by cost (turns.go). A member whose apply actor lags asks
+// its peers to pause their busy clients (lag.go).
 //
 // # At-most-once execution
 //

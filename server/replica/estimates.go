@@ -3,7 +3,7 @@ package replica
 import "time"
 
 // The cost of a command on a key range depends on the number of keys, which only the apply actor can count. Such a write
-// waits in its flow until an estimateEvent has made the round trip.
+// waits in its flow until an estimateEvent has made the round trip, unless the write repeats its flow's last such write.
 
 // estimateEvent (core → apply → core) asks for the costs of the first writes of some flows. The apply actor only reads
 // the bodies, and the core may fail a request in the meantime.
@@ -31,6 +31,37 @@ const (
 	estimatesMax     = 256
 	estimatesCostMax = 100 * time.Millisecond
 )
+
+// lastEstimate is the estimate of a flow's last applied write whose cost depended on the stored data. A client that
+// repeats such a write needs no estimateEvent, which would wait for the apply actor's backlog and could miss a commit.
+type lastEstimate struct {
+	shape uint64
+	cost  time.Duration
+	at    uint64 // tick
+}
+
+// confirm records an applied write. The actual cost raises the estimate if the range has grown. An estimate that has
+// proved far too high isn't confirmed, and expires.
+func (l *lastEstimate) confirm(t *turn, now uint64) {
+	if !t.fixed && t.estimated && t.cost >= t.estimate/2 {
+		*l = lastEstimate{shape: t.shape, cost: max(t.estimate, t.cost), at: now}
+	}
+}
+
+// estimateNow estimates a new write, unless that needs the apply actor.
+func (c *Core) estimateNow(f *Flow, r *Request) {
+	t, e := &r.turn, &c.turns.estimator
+	t.estimate, t.fixed = e.Estimate(r.Body, nil)
+	t.estimated = t.fixed
+	if t.fixed {
+		return
+	}
+	t.shape = e.Shape()
+	if t.shape == f.last.shape && c.now-f.last.at < uint64(c.cfg.ElectionTicks) {
+		t.estimate = max(t.estimate, f.last.cost)
+		t.estimated = true
+	}
+}
 
 // askForEstimates sends an estimateEvent, unless an earlier event is in flight.
 func (t *turns) askForEstimates(out *Output) {

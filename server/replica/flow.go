@@ -9,7 +9,7 @@ type Flow struct {
 	waiting []*Request
 	bytes   int
 	// inFlight is the cost of the flow's admitted writes.
-	inFlight outstanding
+	inFlight outstanding[time.Duration]
 	// start and finish are the virtual times between which the first waiting write would run if all flows shared the
 	// member equally (see turns).
 	start, finish time.Duration
@@ -17,6 +17,7 @@ type Flow struct {
 	servedAt uint64
 	// estimated and actual are decaying sums over the applied writes whose cost depended on the stored data.
 	estimated, actual time.Duration
+	last              lastEstimate
 
 	// large queues the client's large writes, once it has sent any (see flowOf).
 	large *Flow
@@ -29,28 +30,42 @@ type Flow struct {
 // turn is the part of a write's Request that concerns its admission.
 type turn struct {
 	estimate  time.Duration
-	fixed     bool // the cost doesn't depend on the stored data
-	estimated bool // the cost is fixed, or the apply actor has estimated the cost
-	// lane is nil until the write is admitted. laneMark and flowMark are the results of outstanding.add.
-	lane               *outstanding
+	fixed     bool   // the cost doesn't depend on the stored data
+	estimated bool   // the cost is fixed, or the apply actor has estimated the cost
+	shape     uint64 // see state.Estimator.Shape
+	// lane is nil until the write is admitted. The marks are the results of outstanding.add.
+	lane               *lane
 	laneMark, flowMark time.Duration
+	byteMark           int64
+	admittedAt         uint64 // tick
 	// cost is the actual cost, which the apply actor sets. It is 0 if the write wasn't applied.
 	cost time.Duration
 }
 
-// outstanding is the cost of writes that have been admitted and have not completed. Writes complete in the order of
-// their admission unless they are lost, so each completion also releases all earlier writes, as in TCP.
-type outstanding struct{ admitted, completed time.Duration }
+// outstanding is the cost or size of writes that are in flight. Writes complete in the order of their admission
+// unless they are lost, so each completion also releases all earlier writes, as in TCP.
+type outstanding[T time.Duration | int64] struct{ admitted, completed T }
 
-func (o *outstanding) cost() time.Duration { return o.admitted - o.completed }
+func (o *outstanding[T]) get() T { return o.admitted - o.completed }
 
 // add admits a write, and returns the mark to pass to release.
-func (o *outstanding) add(cost time.Duration) (mark time.Duration) {
-	o.admitted += cost
+func (o *outstanding[T]) add(amount T) (mark T) {
+	o.admitted += amount
 	return o.admitted
 }
 
-func (o *outstanding) release(mark time.Duration) { o.completed = max(o.completed, mark) }
+// release returns the amount that was still outstanding up to the mark.
+func (o *outstanding[T]) release(mark T) (released T) {
+	released = max(mark-o.completed, 0)
+	o.completed += released
+	return released
+}
+
+// lane holds a write's cost until the write is applied, and its bytes until the write is committed.
+type lane struct {
+	cost  outstanding[time.Duration]
+	bytes outstanding[int64]
+}
 
 // costOf returns the estimated cost of one of the flow's writes. An estimate that depends on the data is corrected by
 // the error of the flow's recent estimates: for example, a comparison of a range may end at the first key.
@@ -60,7 +75,8 @@ func (f *Flow) costOf(r *Request) time.Duration {
 	if t.fixed || f.estimated == 0 {
 		return t.estimate
 	}
-	return min(max(scale(t.estimate, f.actual, f.estimated), t.estimate/overestimateMax), t.estimate+f.actual)
+	corrected := time.Duration(float64(t.estimate) * float64(f.actual) / float64(f.estimated))
+	return min(max(corrected, t.estimate/overestimateMax), t.estimate+f.actual)
 }
 
 // learn compares an applied write's cost with its estimate.

@@ -58,8 +58,11 @@ func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 			c.noteSole(entries[0].Index, entries[0].Data)
 		}
 		c.node.Receive(*ev.message)
+		if ev.from == c.node.Leader() {
+			c.noteReceived(ev.message.Entries)
+		}
 	case ev.forward != nil && len(ev.forward.items) == 0:
-		c.lag.notice(ev.from, c.now)
+		c.noteLag(ev.from)
 	case ev.forward != nil:
 		c.forwarded(ev.from, ev.forward)
 	case ev.replies != nil && ev.replies.boot == c.origin.Boot:

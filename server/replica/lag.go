@@ -3,6 +3,7 @@ package replica
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -13,14 +14,19 @@ import (
 // A voter whose committed entries wait for the apply actor therefore tells its peers at every tick, and the peers pause
 // their main lanes (see turns). The notice is a forward frame without requests, which older releases ignore.
 //
-// A slow minority must not slow the cluster. A follower may keep a peer idle for a ninth of the time, plus a quarter of
-// an election timeout. If that isn't enough, or if the follower lags for half an election timeout without a break, the
-// peer ignores the follower until the follower has caught up. The leader has no such limit, because its apply actor
-// serves all renewals.
+// A slow minority must not slow the cluster much. A peer pauses for a follower only if the peer would still be busy for
+// eight ninths of the time, so a moderate load never pauses. The peer also ignores a follower that lags for half an
+// election timeout without a break. The leader has no such limits, because its apply actor serves all renewals.
 type lag struct {
 	unapplied []committedEntries // oldest first
 	peers     []raft.NodeID      // empty on a learner
 	behind    []laggingPeer
+	paused    bool // the main lane waits for a peer
+	// excusedUntil is the tick until which this member ignores notices.
+	excusedUntil uint64
+	// credit grows by 1 for each tick in which this member has work, and falls by idleCost for each other tick. Its
+	// maximum allows a pause of a quarter of an election timeout.
+	credit    int
 	heldTicks uint64 // the ticks at which writes have waited during a pause
 }
 
@@ -34,15 +40,15 @@ type laggingPeer struct {
 	id    raft.NodeID
 	since uint64 // the tick since which the peer's notices have had no gap
 	until uint64 // the tick at which the peer's last notice ends
-	// debt grows by idleDebt for each tick in which the peer keeps this member idle, and falls by 1 in other ticks.
-	debt    int
-	ignored bool
 }
 
 const (
 	// noticeTicks is the life of a notice. The next notice arrives a tick later, but the members' ticks aren't aligned.
 	noticeTicks = 2
-	idleDebt    = 8
+	// lagMin is more than the backlog that full windows cause.
+	lagMin = 40 * time.Millisecond
+	// idleCost is the number of busy ticks that earn one idle tick (see lag.credit).
+	idleCost = 8
 	// unappliedMax bounds lag.unapplied. Later entries share its last element.
 	unappliedMax = 256
 )
@@ -65,8 +71,7 @@ func (l *lag) applied(index raft.Index) {
 // that command. A wait for the disk isn't either, because no pause would shorten that wait.
 func (c *Core) lagsFrom() uint64 {
 	if u := c.lag.unapplied; len(u) > 1 && c.applying() && !c.cfg.DisableAdmission {
-		limit := 2*c.turns.window.base.get() + 2*queueTarget // more than the queue that full windows cause
-		return u[0].tick + uint64(max(limit.Microseconds()/c.cfg.TickMicros, 2))
+		return u[0].tick + max(c.cfg.ticksIn(lagMin+2*c.turns.bytesWindow.Base()), 2)
 	}
 	return math.MaxUint64
 }
@@ -83,54 +88,63 @@ func (l *lag) setPeers(config *raft.Configuration, self raft.NodeID) {
 	}
 }
 
-// notice records that a peer lags.
-func (l *lag) notice(from raft.NodeID, now uint64) {
+// noteLag records a peer's notice.
+func (c *Core) noteLag(from raft.NodeID) {
+	l := &c.lag
 	i := slices.IndexFunc(l.behind, func(p laggingPeer) bool { return p.id == from })
 	if i < 0 {
-		i, l.behind = len(l.behind), append(l.behind, laggingPeer{id: from})
+		i = len(l.behind)
+		l.behind = append(l.behind, laggingPeer{id: from, since: c.now})
 	}
-	if now > l.behind[i].until {
-		l.behind[i].since = now
-	}
-	l.behind[i].until = now + noticeTicks
+	l.behind[i].until = c.now + noticeTicks
+	l.paused = c.mustPause()
 }
 
-// pauses reports whether the main lane must wait for a peer.
-func (l *lag) pauses(now uint64) bool {
-	for _, p := range l.behind {
-		if now < p.until && !p.ignored {
-			return true
-		}
+// mustPause reports whether the main lane must wait for a peer.
+func (c *Core) mustPause() bool { return slices.ContainsFunc(c.lag.behind, c.pausesFor) }
+
+func (c *Core) pausesFor(p laggingPeer) bool {
+	excused, lasted := c.now < c.lag.excusedUntil, c.now-p.since
+	switch {
+	case c.now >= p.until:
+		return false
+	case p.id == c.leader:
+		return !excused || lasted >= uint64(c.cfg.ElectionTicks)
 	}
-	return false
+	return !excused && lasted < uint64(c.cfg.ElectionTicks/2) && c.lag.credit > 0
 }
 
-// tickLag sends this member's notice, and charges the peers that keep this member idle.
+// excuseLag ignores notices while this member keeps a long backlog on purpose: for slow commits, stalls or other members'
+// long commands. The peers have the same backlog, and their last notices arrive a little later.
+func (c *Core) excuseLag() {
+	l, base := &c.lag, c.turns.bytesWindow.Base()
+	backlog := len(l.unapplied) > 0 && c.now-l.unapplied[0].tick >= c.cfg.ticksIn(lagMin)
+	if backlog && c.turns.costWindow.Surplus()+2*base > lagMin {
+		l.excusedUntil = c.now + c.cfg.ticksIn(base) + 2*noticeTicks
+	}
+}
+
+func (c *Config) ticksIn(d time.Duration) uint64 { return uint64(d.Microseconds() / c.TickMicros) }
+
+// tickLag ends the peers' notices, and sends this member's notice. A member sends no notice for a backlog that its own
+// clients have caused: its own window limits that backlog, and the peers' clients would wait for nothing.
 func (c *Core) tickLag(out *Output) {
 	l := &c.lag
-	if l.pauses(c.now) && c.turns.count > 0 {
-		l.heldTicks++
+	l.behind = slices.DeleteFunc(l.behind, func(p laggingPeer) bool { return c.now > p.until })
+	if c.applying() || len(c.turns.ready) > 0 && !l.paused {
+		l.credit = min(l.credit+1, idleCost*c.cfg.ElectionTicks/4)
+	} else {
+		l.credit = max(l.credit-idleCost, 0)
 	}
-	if c.now >= c.lagsFrom() {
+	c.excuseLag()
+	l.paused = c.mustPause()
+	if l.paused && c.turns.count > 0 {
+		l.heldTicks++
+		c.turns.costWindow.Paused(time.Duration(c.cfg.TickMicros) * time.Microsecond)
+	}
+	if c.now >= c.lagsFrom() && !c.turns.costWindow.MostlyOwn() {
 		for _, peer := range l.peers {
 			c.sendFrame(peer, appendForward(c.origin.Incarnation, c.origin.Boot, nil), out)
 		}
 	}
-	for i := range l.behind {
-		switch p := &l.behind[i]; {
-		case c.now > p.until:
-			p.debt--
-		case p.id == c.leader:
-			p.ignored = false
-		case p.ignored:
-		case c.now-p.since >= uint64(c.cfg.ElectionTicks/2):
-			p.ignored, p.debt = true, max(p.debt, c.cfg.ElectionTicks)
-		case !c.applying() && len(c.turns.ready) > 0:
-			p.debt += idleDebt
-			p.ignored = p.debt > idleDebt*c.cfg.ElectionTicks/4
-		default:
-			p.debt = max(p.debt-1, 0)
-		}
-	}
-	l.behind = slices.DeleteFunc(l.behind, func(p laggingPeer) bool { return p.debt < 0 })
 }

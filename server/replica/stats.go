@@ -20,10 +20,10 @@ func (c *Core) WriteTicks() uint64 {
 	return c.now - c.log.since
 }
 
-// Admission returns the cost that this member keeps in flight at most, the number of writes that wait for a turn, and
-// the number of ticks at which writes have waited while a peer lagged. Only the core's goroutine may call it.
-func (c *Core) Admission() (window time.Duration, waiting int, lagTicks uint64) {
-	return c.turns.window.size, c.turns.count, c.lag.heldTicks
+// Admission returns the cost and the bytes that this member keeps in flight at most, the number of writes that wait for
+// a turn, and the number of ticks at which writes have waited while a peer lagged. Only the core's goroutine may call it.
+func (c *Core) Admission() (cost time.Duration, bytes int64, waiting int, lagTicks uint64) {
+	return c.turns.costMax(), c.turns.bytesWindow.Size(), c.turns.count, c.lag.heldTicks
 }
 
 // NoRoom reports whether the disk is so full that the WAL has used half of its preallocated reserve, or that writes are

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -21,10 +22,13 @@ type Timing struct {
 // batchTime reads the clock once for a batch of events.
 func (c *Core) batchTime() int64 {
 	if c.clockRead == 0 {
-		c.clockRead = c.turns.window.clock()
+		c.clockRead = c.clock()
 	}
 	return c.clockRead
 }
+
+// windowTime is batchTime in the unit of package window.
+func (c *Core) windowTime() time.Duration { return time.Duration(c.batchTime()) * time.Microsecond }
 
 // committedAt returns when this member learned that an unapplied entry was committed, or 0 if no request is pending.
 func (c *Core) committedAt(index raft.Index) int64 {

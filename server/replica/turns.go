@@ -6,12 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/server/internal/window"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // turns decides when the writes of this member's clients are admitted, which means that they may be proposed or
 // forwarded. The log is applied in order, so every admitted write delays all later writes, reads and watch events.
-// A member therefore limits the cost of its writes between admission and apply (window.go), and the other writes wait:
+// A member therefore limits the cost and the bytes of its writes in flight (package window), and the other writes wait:
 //
 //	flow A ▮▮▮▮▮▮▮▮ ─┐ lowest finish  ┌ main lane ──┐
 //	flow B      ▮▮▮ ─┴─────time──────▶│             ├─▶ request ID ─▶ log ─▶ apply
@@ -32,8 +33,11 @@ type turns struct {
 	count, bytes int           // of all waiting writes
 	now          time.Duration // virtual time: the finish time of the last write that has had to wait
 
-	main, modest outstanding
-	window       window
+	main, modest lane
+	costWindow   window.Cost
+	bytesWindow  window.Bytes
+	held         bool   // a write waits for room in costWindow
+	latency      uint64 // the ticks from admission to result of the last write in the main lane
 	pacing       bool   // the timer for a pacedEvent runs
 	movedAt      uint64 // tick of the last admission or completion in the main lane
 
@@ -72,15 +76,14 @@ func (c *Core) awaitTurn(r *Request) {
 	}
 	t := &c.turns
 	f := t.flowOf(r)
-	r.turn.estimate, r.turn.fixed = t.estimator.Estimate(r.Body, nil)
-	r.turn.estimated = r.turn.fixed
-	switch lane := c.laneFor(f, r.turn.estimate); {
-	case r.turn.fixed && len(f.waiting) == 0 && (lane == &t.modest || lane != nil && len(t.ready) == 0):
-		c.admit(r, lane, r.turn.estimate)
-	case t.count == 0 && t.main.cost() == 0 && !c.lag.pauses(c.now):
+	c.estimateNow(f, r)
+	cost := f.costOf(r)
+	switch lane := c.laneFor(f, cost); {
+	case r.turn.estimated && len(f.waiting) == 0 && (lane == &t.modest || lane != nil && len(t.ready) == 0):
+		c.admit(r, lane, cost)
+	case t.count == 0 && t.main.cost.get() == 0 && !c.lag.paused:
 		// One command is always admitted, so an estimate would only delay this command.
-		c.admit(r, &t.main, t.window.size/2)
-		t.window.beginBurst()
+		c.admit(r, &t.main, t.costMax()/2)
 	default:
 		f.waiting, f.bytes = append(f.waiting, r), f.bytes+requestBytes(r)
 		t.count, t.bytes = t.count+1, t.bytes+requestBytes(r)
@@ -95,22 +98,38 @@ func (c *Core) awaitTurn(r *Request) {
 }
 
 // laneFor returns the lane that has room for a flow's next write, or nil. An empty lane has room for any write.
-func (c *Core) laneFor(f *Flow, cost time.Duration) *outstanding {
-	switch t := &c.turns; {
-	case f.inFlight.cost()+cost <= modestCost && t.modest.cost() < t.window.size:
+func (c *Core) laneFor(f *Flow, cost time.Duration) *lane {
+	t := &c.turns
+	costMax := t.costMax()
+	if f.inFlight.get()+cost <= modestCost && t.modest.cost.get() < costMax && t.modest.bytes.get() < t.bytesWindow.Size() {
 		return &t.modest
-	case t.main.cost() < t.window.size && !c.lag.pauses(c.now) && t.window.pause(t.main.cost()) == 0:
-		return &t.main
 	}
-	return nil
+	if t.main.cost.get() >= costMax || c.lag.paused {
+		return nil
+	}
+	if wait, _ := t.bytesWindow.Wait(c.windowTime(), t.main.bytes.get()); wait {
+		return nil
+	}
+	return &t.main
 }
 
-func (c *Core) admit(r *Request, lane *outstanding, cost time.Duration) {
+// costMax returns the cost below which a lane admits another write.
+func (t *turns) costMax() time.Duration { return t.costWindow.Size(t.bytesWindow.Base()) }
+
+// observeApply must be called when Core.applying or turns.held changes.
+func (c *Core) observeApply() { c.turns.costWindow.Observe(c.windowTime(), c.applying(), c.turns.held) }
+
+func (c *Core) admit(r *Request, lane *lane, cost time.Duration) {
 	t := &c.turns
-	t.window.admitted(r, t.main.cost()+t.modest.cost())
-	r.turn.lane, r.turn.laneMark, r.turn.flowMark = lane, lane.add(cost), t.flowOf(r).inFlight.add(cost)
+	bytes := int64(requestBytes(r))
+	t.bytesWindow.Admitted(c.windowTime(), bytes)
+	r.turn.lane = lane
+	r.turn.laneMark = lane.cost.add(cost)
+	r.turn.byteMark = lane.bytes.add(bytes)
+	r.turn.flowMark = t.flowOf(r).inFlight.add(cost)
+	r.turn.admittedAt = c.now
 	if lane == &t.main {
-		t.window.burst, t.movedAt = t.window.burst+cost, c.now
+		t.movedAt = c.now
 	}
 	c.enqueue(r)
 }
@@ -141,25 +160,32 @@ func (t *turns) schedule(f *Flow) {
 // takeTurns admits waiting writes while their lanes have room.
 func (c *Core) takeTurns(out *Output) {
 	t := &c.turns
+	if t.held {
+		c.observeApply()
+	}
 	for len(t.ready) > 0 {
 		f := t.ready[0]
 		lane := c.laneFor(f, f.finish-f.start)
-		if lane == nil && t.main.cost() == 0 && c.overdue(f) && c.now-t.movedAt >= uint64(c.cfg.ElectionTicks) {
+		if lane == nil && t.main.cost.get() == 0 && c.overdue(f) && c.now-t.movedAt >= uint64(c.cfg.ElectionTicks) {
 			lane = &t.main // no lagging peer stops a client completely
 		}
 		if lane == nil {
-			t.window.full = true
-			t.endPauseLater(out)
+			t.bytesWindow.Held()
+			c.endPauseLater(out)
 			break
 		}
 		t.now = max(t.now, f.finish)
 		c.admitFirst(f, lane, f.finish)
 	}
+	if held := len(t.ready) > 0 && t.main.cost.get() >= t.costMax(); held != t.held {
+		t.held = held
+		c.observeApply()
+	}
 	t.askForEstimates(out)
 }
 
 // admitFirst admits the first write of a ready flow. The flow's next write starts at the given virtual time.
-func (c *Core) admitFirst(f *Flow, lane *outstanding, next time.Duration) {
+func (c *Core) admitFirst(f *Flow, lane *lane, next time.Duration) {
 	t := &c.turns
 	r := t.takeFirst(f)
 	if err := r.canceled(); err != nil {
@@ -181,16 +207,17 @@ func (c *Core) admitModest(f *Flow) {
 // overdue reports whether a flow has had no turn for an election timeout.
 func (c *Core) overdue(f *Flow) bool { return c.now-f.servedAt >= uint64(c.cfg.ElectionTicks) }
 
-// pacedEvent (core → core, by timer) reports that a pause of the main lane has elapsed (see window.pause).
+// pacedEvent (core → core, by timer) reports that a pause of the main lane has elapsed (see window.Bytes.Wait).
 type pacedEvent struct{}
 
 func (pacedEvent) actor() ActorID { return ToCore }
 
-func (t *turns) endPauseLater(out *Output) {
-	if t.pacing || t.main.cost() >= t.window.size {
+func (c *Core) endPauseLater(out *Output) {
+	t := &c.turns
+	if t.pacing || t.main.cost.get() >= t.costMax() {
 		return
 	}
-	if wait := t.window.pause(t.main.cost()); wait > 0 {
+	if _, wait := t.bytesWindow.Wait(c.windowTime(), t.main.bytes.get()); wait > 0 {
 		t.pacing = true
 		out.Timers = append(out.Timers, Timer{Micros: wait.Microseconds(), Event: pacedEvent{}})
 	}
@@ -210,20 +237,25 @@ func (c *Core) complete(r *Request) {
 		return
 	}
 	f := t.flowOf(r)
-	r.turn.lane.release(r.turn.laneMark)
+	r.turn.lane.cost.release(r.turn.laneMark)
+	if lost := r.turn.lane.bytes.release(r.turn.byteMark); lost > 0 {
+		t.bytesWindow.Lost(lost)
+	}
 	f.inFlight.release(r.turn.flowMark)
 	f.learn(&r.turn)
-	t.window.completed(r)
+	f.last.confirm(&r.turn, c.now)
 	if r.turn.lane == &t.main {
+		t.latency = c.now - r.turn.admittedAt
 		t.movedAt = c.now
 	}
 }
 
 // forgetInFlight empties the lanes, because their writes may have been lost. Such writes complete only at their deadline.
 func (t *turns) forgetInFlight() {
-	t.main.release(t.main.admitted)
-	t.modest.release(t.modest.admitted)
-	t.window.sample = sample{}
+	for _, l := range []*lane{&t.main, &t.modest} {
+		l.cost.release(l.cost.admitted)
+		t.bytesWindow.Lost(l.bytes.release(l.bytes.admitted))
+	}
 }
 
 // tickTurns fails the waiting writes that can't succeed any more, and keeps lost writes from blocking the lanes. It also
@@ -232,12 +264,12 @@ func (c *Core) tickTurns() {
 	t := &c.turns
 	patience, unapplied := c.readRetryTicks(), c.lag.unapplied
 	upToDate := len(unapplied) == 0 || c.now-unapplied[0].tick <= patience/4
-	if t.count > 0 && t.main.cost() > 0 && c.leader != 0 && len(c.writes.own) == 0 && upToDate && c.now-t.movedAt >= patience {
+	if t.count > 0 && t.main.cost.get() > 0 && c.leader != 0 && len(c.writes.own) == 0 && upToDate && c.now-t.movedAt >= patience {
 		t.forgetInFlight()
 	}
 	// A write that is admitted just before its deadline times out anyway. If its whole flow did that, the flow would
 	// make no progress.
-	margin := min(uint64(2*t.window.latency.Microseconds()/c.cfg.TickMicros), uint64(c.cfg.RequestTimeoutTicks/4))
+	margin := min(2*t.latency, uint64(c.cfg.RequestTimeoutTicks/4))
 	for _, f := range t.flows {
 		c.dropEnded(f, margin)
 		c.admitModest(f)

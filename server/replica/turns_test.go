@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/window"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/transport"
 )
@@ -130,6 +130,46 @@ func TestEstimatesAreCorrected(t *testing.T) {
 	}
 }
 
+// A repeated command needs no estimate from the apply actor. Other commands do, and so does a repetition after a break
+// or after the range has shrunk.
+func TestRepeatedCommandKeepsItsEstimate(t *testing.T) {
+	other := guard().(*mvcc.TxnRequest)
+	other.Compare[0].End = []byte("q")
+	for name, tt := range map[string]struct {
+		next  state.Body
+		ticks int
+		empty bool
+		want  bool
+	}{
+		"repeated":      {next: guard(), want: true},
+		"another range": {next: other},
+		"a delete":      {next: &mvcc.DeleteRangeRequest{Key: []byte("p/"), End: []byte("p0")}},
+		"after a break": {next: guard(), ticks: 2},
+		"shrunk":        {next: guard(), ticks: 2, empty: true},
+	} {
+		c := newCluster(t, 1, nil)
+		l, flow := c.leader(), new(Flow)
+		l.fillPrefix(1000, 0)
+		var o outcomes
+		o.send(l, "first", flow, 3, guard())
+		c.tick(1)
+		if tt.empty {
+			l.ask(write(&mvcc.DeleteRangeRequest{Key: []byte("p/"), End: []byte("p0")}))
+		}
+		for range tt.ticks * l.r.Core.cfg.ElectionTicks {
+			if tt.empty {
+				o.send(l, "again", flow, 1, guard())
+			}
+			c.tick(1)
+		}
+		next := write(tt.next)
+		l.r.Core.estimateNow(flow, next)
+		if next.turn.estimated != tt.want || tt.want && next.turn.estimate < 10*time.Millisecond {
+			t.Errorf("%s: %+v", name, next.turn)
+		}
+	}
+}
+
 func TestRefusalsFallOnTheBusiestClient(t *testing.T) {
 	for name, limit := range map[string]func(*Config){"bytes": smallLimits, "count": func(cfg *Config) { cfg.PendingMax = 128 }} {
 		c := newCluster(t, 3, limit)
@@ -148,16 +188,20 @@ func TestRefusalsFallOnTheBusiestClient(t *testing.T) {
 	}
 }
 
-// A lost write completes only at its deadline, and must not hold its lane until then.
-func TestLostWritesLeaveTheWindow(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	f := c.follower()
+func (c *cluster) dropForwarded() {
 	c.deliver = func(_, _ raft.NodeID, frame transport.Frame) int {
 		if frame.Kind == transport.KindForward {
 			return 0
 		}
 		return 1
 	}
+}
+
+// A lost write completes only at its deadline, and must not hold its lane until then.
+func TestLostWritesLeaveTheWindow(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	f := c.follower()
+	c.dropForwarded()
 	var o outcomes
 	o.send(f, "lost", new(Flow), 2, putOf(1<<20))
 	c.settle()
@@ -192,61 +236,6 @@ func TestWaitingWritesEnd(t *testing.T) {
 	}
 	if resume(); RequestIDOf(left).Seq != 0 || RequestIDOf(stays).Seq != 0 || l.r.Waiting().Writes != 0 {
 		t.Errorf("IDs %v and %v; %+v", RequestIDOf(left), RequestIDOf(stays), l.r.Waiting())
-	}
-}
-
-// Busy clients wait for a member whose apply actor lags: briefly for a follower. For the leader they slow down
-// to one write per election timeout. Modest clients wait for neither.
-func TestPeersWaitForLaggingMember(t *testing.T) {
-	for _, leaderLags := range []bool{false, true} {
-		c := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTicks = 20 })
-		lagging, other := c.follower(), c.leader()
-		if leaderLags {
-			lagging, other = other, lagging
-		}
-		resume := lagging.stall(ToApply)
-		for range 4 {
-			other.mustPut("k", "v")
-			c.tick(1)
-		}
-		var o outcomes
-		o.send(other, "busy", new(Flow), 1, putOf(1<<20))
-		o.send(other, "modest", new(Flow), 1, putOf(1))
-		if c.tick(2); !slices.Equal(o.order, []string{"modest"}) {
-			t.Errorf("the leader lags: %t; replies at first: %v", leaderLags, o.order)
-		}
-		if c.tick(8); slices.Contains(o.order, "busy") == leaderLags {
-			t.Errorf("the leader lags: %t; replies after half an election timeout: %v", leaderLags, o.order)
-		}
-		if _, _, lagTicks := other.r.Core.Admission(); lagTicks == 0 {
-			t.Errorf("the leader lags: %t; the pause was not counted", leaderLags)
-		}
-		o.send(other, "revocation", new(Flow), 1, &state.LeaseRevokeRequest{ID: 1})
-		if c.settle(); !slices.Contains(o.order, "revocation") {
-			t.Errorf("the leader lags: %t; a small write that needs an estimate waits", leaderLags)
-		}
-		if c.tick(15); len(o.order) != 3 {
-			t.Errorf("the leader lags: %t; replies after an election timeout: %v", leaderLags, o.order)
-		}
-		resume()
-	}
-}
-
-// A learner's lag concerns nobody else, and no peer can shorten a wait for the disk.
-func TestWhoReportsLag(t *testing.T) {
-	var l lag
-	config := raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}, {ID: 2}}}
-	for self, want := range map[raft.NodeID][]raft.NodeID{1: {2}, 2: nil} {
-		l.setPeers(&config, self)
-		if !slices.Equal(l.peers, want) {
-			t.Errorf("member %d notifies %v, want %v", self, l.peers, want)
-		}
-	}
-	core := newCluster(t, 3, nil).follower().r.Core
-	core.lag.committed(core.applied+1, core.applied, core.now)
-	core.lag.committed(core.applied+2, core.applied, core.now+1)
-	if from := core.lagsFrom(); from != math.MaxUint64 {
-		t.Errorf("a member with an idle apply actor lags from tick %d", from)
 	}
 }
 
@@ -285,32 +274,6 @@ func TestDisabledAdmission(t *testing.T) {
 	}
 	if refused[0] != ErrTooManyRequests {
 		t.Errorf("refused with %v", refused[0])
-	}
-}
-
-// The window converges on a pipeline with a fixed latency and rate: the pipeline is full, and its queue is short.
-func TestWindowFollowsLatencyAndRate(t *testing.T) {
-	for _, base := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond} {
-		for _, speed := range []float64{0.2, 1, 5} {
-			var now time.Duration
-			w := newWindow(time.Hour, func() int64 { return now.Microseconds() })
-			round := func(cost, ahead time.Duration) {
-				first, rest := &Request{turn: turn{cost: time.Microsecond}}, &Request{turn: turn{cost: cost}}
-				w.admitted(first, ahead)
-				now += max(base, time.Duration(float64(cost)/speed))
-				w.completed(first)
-				w.completed(rest)
-				w.adjust(cost + time.Microsecond)
-			}
-			round(time.Microsecond, 0)
-			for range 200 {
-				w.full = true
-				round(w.size, w.size)
-			}
-			if queue := time.Duration(float64(w.size) / speed); queue < 2*base || queue > 2*base+2*queueTarget {
-				t.Errorf("latency %v, speed %v: the window holds %v of work", base, speed, queue)
-			}
-		}
 	}
 }
 
@@ -364,7 +327,7 @@ func TestLongCommandIsNotStarved(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	l := c.leader()
 	l.holdEntries()
-	l.r.Core.turns.window.size, l.r.Core.turns.window.most = windowMin, windowMin
+	l.r.Core.turns.bytesWindow = window.NewBytes(128 << 10)
 	var o outcomes
 	for range 100 {
 		o.send(l, "busy", new(Flow), 200, putOf(4<<10))
@@ -390,20 +353,5 @@ func TestCorrectionIsBounded(t *testing.T) {
 	f.learn(&turn{estimated: true, estimate: time.Microsecond, cost: 40 * time.Millisecond})
 	if cost := f.costOf(&Request{turn: turn{estimate: 2 * time.Millisecond}}); cost > 42*time.Millisecond {
 		t.Errorf("the corrected estimate is %v", cost)
-	}
-}
-
-// Under other members' load, no write is free of a queue. A member still learns the latency to a new leader.
-func TestBaseLatencyRisesAfterLeaderChange(t *testing.T) {
-	var b baseLatency
-	b.measured(time.Millisecond)
-	for _, want := range []time.Duration{time.Millisecond, 100 * time.Millisecond} {
-		for range 20 {
-			b.bounded(100*time.Millisecond, 110*time.Millisecond)
-		}
-		if b.get() != want {
-			t.Errorf("the base latency is %v, want %v", b.get(), want)
-		}
-		b.doubt()
 	}
 }

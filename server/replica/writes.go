@@ -111,7 +111,7 @@ func (c *Core) checkOverload(r *Request) error {
 		pending, limit = c.PendingReads(), 2*limit
 	case r.Kind == Read || r.Kind == TimeToLive:
 		pending = c.PendingReads()
-	case !c.cfg.DisableAdmission && len(f.waiting) < limit/64 && f.inFlight.cost() <= modestCost:
+	case !c.cfg.DisableAdmission && len(f.waiting) < limit/64 && f.inFlight.get() <= modestCost:
 		limit += limit / 16 // the refusals fall on the busy clients
 	}
 	if pending >= limit {
@@ -194,6 +194,7 @@ func (c *Core) propose(out *Output) {
 	last := first.Index + raft.Index(len(entries)) - 1
 	c.gate.Proposed(len(commands), uint64(last))
 	c.revoking.proposed(commands, last)
+	c.noteProposed(entries, last)
 	c.register(own, out)
 	w.proposed(ownCount, foreignCount)
 }
@@ -201,6 +202,7 @@ func (c *Core) propose(out *Output) {
 // register passes requests to the apply actor, which replies to the clients when the commands are applied. It skips
 // requests that are being resent (their Done is nil), because the apply actor already holds the originals.
 func (c *Core) register(own []*Request, out *Output) {
+	c.noteSent(own)
 	fresh := make([]*Request, 0, len(own))
 	for _, r := range own {
 		if r.Done != nil {

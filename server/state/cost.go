@@ -5,11 +5,12 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/statehash"
 )
 
 // The cost of a command is the time for which the command occupies a typical member, from its proposal to its result.
 // The cost is computed from counts, not read from a clock, and affects no result. Only its order of magnitude matters:
-// package replica measures how fast the real member gets through such costs.
+// a member measures how fast the real member gets through such costs.
 const (
 	commandCost = 3 * time.Microsecond
 	changeCost  = 2 * time.Microsecond  // a put or a tombstone
@@ -24,6 +25,13 @@ func BytesCost(bytes int) time.Duration { return time.Duration(bytes) * byteCost
 // ranges count only at the member that awaits their result.
 func (s *State) Cost() (last, total time.Duration) { return s.lastCost, s.totalCost }
 
+// TakeHighestCost returns the highest cost of one command since the last call.
+func (s *State) TakeHighestCost() time.Duration {
+	highest := s.highestCost
+	s.highestCost = 0
+	return highest
+}
+
 // countedCost converts the counters of changes and examined keys to a cost.
 func (s *State) countedCost() time.Duration {
 	return time.Duration(s.store.Changes())*changeCost + time.Duration(s.Work())*keyCost
@@ -36,6 +44,7 @@ func (s *State) noteCost(c *Encoded, body Body, r *Result, before time.Duration)
 		s.lastCost += rangesCost(body.(*mvcc.TxnRequest), r.Txn)
 	}
 	s.totalCost += s.lastCost
+	s.highestCost = max(s.highestCost, s.lastCost)
 }
 
 // rangesCost returns the cost of the ranges that a transaction has executed.
@@ -85,6 +94,7 @@ type Estimator struct {
 	decoder decoder
 	state   *State
 	fixed   bool
+	shape   statehash.Sum
 }
 
 // Estimate returns the cost of an encoded body if it were applied to s, and whether that cost is fixed, which means
@@ -95,6 +105,7 @@ func (e *Estimator) Estimate(encoded []byte, s *State) (cost time.Duration, fixe
 		return cost + changeCost, true
 	}
 	e.state, e.fixed = s, true
+	e.shape = 0
 	body, _ := e.decoder.decode(encoded)
 	switch b := body.(type) {
 	case *mvcc.DeleteRangeRequest:
@@ -102,25 +113,43 @@ func (e *Estimator) Estimate(encoded []byte, s *State) (cost time.Duration, fixe
 	case *mvcc.TxnRequest:
 		cost += e.txnCost(b)
 	case *LeaseRevokeRequest:
-		if e.fixed = false; s != nil {
+		e.dependsOn(b.ID, nil, nil)
+		if s != nil {
 			cost += s.RevokeCost(b.ID, revokeCostMax)
 		}
 	case *auth.RoleDelete:
-		if e.fixed = false; s != nil {
+		e.dependsOn(int64(encoded[0]), nil, nil)
+		if s != nil {
 			cost += time.Duration(s.auth.Users()) * keyCost
 		}
 	case auth.Change:
-		e.fixed = false
+		e.dependsOn(int64(encoded[0]), nil, nil)
 	}
 	e.decoder.reset()
 	e.state = nil
 	return cost, e.fixed
 }
 
+// Shape returns a hash of the stored data on which the last estimate depended, unless that estimate was fixed. Commands
+// with the same shape examine the same keys in the same way.
+func (e *Estimator) Shape() uint64 { return uint64(e.shape) }
+
+// dependsOn adds a use of the stored data to the shape.
+func (e *Estimator) dependsOn(use int64, key, end []byte) {
+	e.fixed = false
+	e.shape = e.shape.Add(uint64(use)).AddBytes(key).AddBytes(end)
+}
+
+// The uses of a range in a shape. A read's use is its limit.
+const (
+	useCompare = -1 - iota
+	useDelete
+)
+
 // txnCost assumes that all comparisons are evaluated, and that the more expensive branch runs.
 func (e *Estimator) txnCost(t *mvcc.TxnRequest) (cost time.Duration) {
 	for i := range t.Compare {
-		cost += time.Duration(e.keys(t.Compare[i].Key, t.Compare[i].End)) * keyCost
+		cost += time.Duration(e.keys(useCompare, t.Compare[i].Key, t.Compare[i].End)) * keyCost
 	}
 	return cost + max(e.opsCost(t.Success), e.opsCost(t.Failure))
 }
@@ -131,7 +160,7 @@ func (e *Estimator) opsCost(ops []mvcc.Op) (cost time.Duration) {
 		case op.Range != nil && op.Range.CountOnly:
 			cost += keyCost
 		case op.Range != nil:
-			cost += rangeCost(op.Range, e.keys(op.Range.Key, op.Range.End))
+			cost += rangeCost(op.Range, e.keys(op.Range.Reads(), op.Range.Key, op.Range.End))
 		case op.Put != nil:
 			cost += changeCost
 		case op.Delete != nil:
@@ -144,15 +173,16 @@ func (e *Estimator) opsCost(ops []mvcc.Op) (cost time.Duration) {
 }
 
 func (e *Estimator) deleteCost(d *mvcc.DeleteRangeRequest) time.Duration {
-	return time.Duration(e.keys(d.Key, d.End)) * (keyCost + changeCost)
+	return time.Duration(e.keys(useDelete, d.Key, d.End)) * (keyCost + changeCost)
 }
 
 // keys returns the number of keys in a range, in logarithmic time.
-func (e *Estimator) keys(key, end []byte) int64 {
+func (e *Estimator) keys(use int64, key, end []byte) int64 {
 	if len(end) == 0 {
 		return 1
 	}
-	if e.fixed = false; e.state == nil {
+	e.dependsOn(use, key, end)
+	if e.state == nil {
 		return 0
 	}
 	res, _ := e.state.store.Range(&mvcc.RangeRequest{Key: key, End: end, CountOnly: true}) // the current revision is readable

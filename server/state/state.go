@@ -56,7 +56,7 @@ type State struct {
 	view  *View // cached view of the current state, or nil
 	ahead lookahead
 
-	lastCost, totalCost time.Duration // see State.Cost
+	lastCost, totalCost, highestCost time.Duration // see State.Cost
 }
 
 // New returns the state before the first entry.

@@ -27,7 +27,10 @@ var loadMutants = []mutant{
 		{"server/replica/turns.go", "	if f == nil {\n", "	if f == nil || r != nil {\n"},
 	}, tests: timedTable, run: "TestTable/^small_puts/leader"},
 	{id: "162b", name: "writes are admitted without a limit on their cost", edits: []edit{
-		{"server/replica/turns.go", "case t.main.cost() < t.window.size && ", "case "},
+		{"server/replica/turns.go", "if t.main.cost.get() >= costMax || ", "if "},
+	}, tests: timedTable, run: "TestTable/^comparisons/leader"},
+	{id: "162d", name: "writes are admitted without a limit on their bytes", edits: []edit{
+		{"server/internal/window/bytes.go", "	if inFlight >= w.size {\n", "	if inFlight < 0 {\n"},
 	}, tests: timedTable, run: "TestTable/^large_puts/leader"},
 	{id: "162c", name: "expiries are issued without regard to their cost", edits: []edit{
 		{"server/replica/apply_leases.go", " && a.expiry.debt < 0", ""},

@@ -149,8 +149,9 @@ func (m *Member) Links() []tcp.PeerStats { return m.driver.network.Stats() }
 
 // publishAdmission updates the metrics of admission. The caller must be running the core actor.
 func (m *Member) publishAdmission() {
-	window, waiting, lagTicks := m.replica.Core.Admission()
-	m.metrics.AdmissionWindow.Set(window.Seconds())
+	cost, bytes, waiting, lagTicks := m.replica.Core.Admission()
+	m.metrics.AdmissionWindow.Set(cost.Seconds())
+	m.metrics.AdmissionBytes.Set(float64(bytes))
 	m.metrics.AwaitingTurn.Set(float64(waiting))
 	m.metrics.HeldForLag.Add(float64(lagTicks-m.published.lagTicks) * tickInterval.Seconds())
 	m.published.lagTicks = lagTicks

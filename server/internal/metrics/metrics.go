@@ -45,6 +45,7 @@ type Metrics struct {
 	receiving       prometheus.Gauge
 	watchStreams    prometheus.Gauge
 	AdmissionWindow prometheus.Gauge
+	AdmissionBytes  prometheus.Gauge
 	AwaitingTurn    prometheus.Gauge
 	HeldForLag      prometheus.Counter
 	HandOvers       prometheus.Counter // of leadership, for the disk's sake
@@ -127,6 +128,7 @@ func (m *Metrics) Handler() http.Handler {
 
 func (m *Metrics) registerAdmission() {
 	m.AdmissionWindow = m.gauge("holdfast_admission_window_seconds", "The nominal cost of the writes that this member may have in flight.")
+	m.AdmissionBytes = m.gauge("holdfast_admission_window_bytes", "The size of the writes that this member may have in flight before their commit.")
 	m.AwaitingTurn = m.gauge("holdfast_admission_waiting_writes", "The current number of writes that wait for their turn.")
 	m.HeldForLag = m.counter("holdfast_admission_lag_seconds_total", "Total time for which writes waited while a peer reported a lag.")
 }

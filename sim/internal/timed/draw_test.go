@@ -61,8 +61,12 @@ type load struct {
 	impatient bool // every tenth request is canceled after 20 ms
 }
 
-// command puts a value after it has compared all comparedKeys keys some times.
-type command struct{ bytes, comparisons int }
+// command puts a value after it has compared all comparedKeys keys some times. If sorts is set, the command sorts those
+// keys instead, which occupies only the client's member.
+type command struct {
+	bytes, comparisons int
+	sorts              bool
+}
 
 const comparedKeys = 2000
 
@@ -72,6 +76,10 @@ func (c command) request(i int) replica.Request {
 		return write(put)
 	}
 	from, end := span("keys")
+	if c.sorts {
+		oldest := &mvcc.RangeRequest{Key: from, End: end, Limit: 1, SortTarget: mvcc.SortByCreate, SortOrder: mvcc.SortAscend}
+		return write(&mvcc.TxnRequest{Success: append(slices.Repeat([]mvcc.Op{{Range: oldest}}, c.comparisons), mvcc.Op{Put: put})})
+	}
 	all := []mvcc.Compare{{Key: from, End: end, Target: mvcc.CompareMod, Op: mvcc.CompareGreater}}
 	return write(&mvcc.TxnRequest{Compare: slices.Repeat(all, c.comparisons), Success: []mvcc.Op{{Put: put}}})
 }
@@ -115,6 +123,7 @@ func drawCase(seed uint64) *loadCase {
 		c.slowness = 12
 		c.clients = []load{{member: c.drawMember(r), command: c.drawLongCommand(r), callers: 1}}
 		c.addOpen(r, 1+r.IntN(2), 0.3)
+		c.clients[0].command.sorts = r.IntN(4) == 0
 	default:
 		c.addOpen(r, 1+r.IntN(4), 0.7)
 		c.modest = r.IntN(4) == 0
@@ -261,6 +270,9 @@ func (c *loadCase) String() string {
 			pattern = fmt.Sprint(l.callers, " callers")
 		}
 		took := (l.command.applyTime() * c.slowness).Round(ms / 100)
+		if l.command.sorts {
+			pattern += " that sort"
+		}
 		parts = append(parts, fmt.Sprintf("at %d: %s, %d B, %v", l.member, pattern, l.command.bytes, took))
 	}
 	return strings.Join(parts, "; ")

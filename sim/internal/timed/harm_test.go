@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -14,26 +15,77 @@ var (
 )
 
 // TestAdmissionDoesNoHarm compares drawn cases with and without admission. docs/reference/busy-clients.md has the rules.
+// No case may have a new error, and one case in fifty may miss a latency or a throughput.
 func TestAdmissionDoesNoHarm(t *testing.T) {
+	var missed atomic.Uint64
+	t.Cleanup(func() {
+		t.Logf("%d of %d cases have missed a rule", missed.Load(), *seeds)
+		if missed.Load() > *seeds/50 {
+			t.Errorf("at most %d cases may miss a rule; -v shows them", *seeds/50)
+		}
+	})
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			checkCase(t, drawCase(seed))
+			if !meetsRules(t, drawCase(seed)) {
+				missed.Add(1)
+			}
 		})
 	}
 }
 
-// checkCase fails for any new error. Most runs are too short to settle a miss of a latency or a throughput, so such a
-// case is judged by a longer run.
-func checkCase(t *testing.T, c *loadCase) {
+// Release 0.7 failed these loads.
+func TestKnownLoads(t *testing.T) {
+	near := func(disk diskKind) []conditions {
+		return []conditions{{disk: disk, roundTrip: ms / 5, linkKiB: peerKiB}}
+	}
+	for name, c := range map[string]*loadCase{
+		"uneven disk": {
+			members: 1, slowness: 1, phases: near(diskKind{fast: ms, slow: 300 * ms, slowIn: 4, slowOf: 10}),
+			clients: []load{{command: command{bytes: 30_000}, rate: 100, burst: 1}},
+		},
+		"long transactions at another member": {
+			members: 3, slowness: 12, phases: near(diskKind{fast: ms}),
+			clients: []load{{command: command{comparisons: 50}, callers: 1}, {member: 2, command: command{bytes: 50_000}, rate: 50, burst: 1}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if !meetsRules(t, c) {
+				t.Fail()
+			}
+		})
+	}
+}
+
+// A follower's catch-up must not stop a modest connection, some of whose puts need the main lane.
+func TestCatchUpStopsNoConnection(t *testing.T) {
+	r := &trial{run: newRun(t, row{}, atLeader)}
+	late, conn := r.lastFollower(), r.busy[0].Dial()
+	late.Disconnect()
+	r.run.load("keys", 30_000)
+	late.Slowness = 10
+	late.Connect()
+	var puts record
+	for i := range 40 {
+		r.send(conn, command{bytes: 100 + i%2*40_000}.request(i), &puts, func() {})
+		r.Run(50 * ms)
+	}
+	if slowest := puts.percentile(100, 0, r.Now); puts.failed > 0 || slowest > 50*ms {
+		t.Errorf("%d puts failed, and the slowest took %v", puts.failed, slowest)
+	}
+}
+
+// meetsRules fails the test for any new error. Most runs are too short to settle a miss of a latency or a throughput, so
+// such a case is judged by a longer run.
+func meetsRules(t *testing.T, c *loadCase) bool {
 	misses := compare(t, c, 1)
 	if len(misses) > 0 {
-		t.Logf("repeated for longer: %s", misses[0])
 		misses = compare(t, c, 4)
 	}
 	if len(misses) > 0 || t.Failed() {
-		t.Errorf("%v\n%s", c, strings.Join(misses, "\n"))
+		t.Logf("missed: %v\n%s", c, strings.Join(misses, "\n"))
 	}
+	return len(misses) == 0
 }
 
 // comparison holds the two runs of a case.

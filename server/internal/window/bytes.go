@@ -1,0 +1,133 @@
+package window
+
+import "time"
+
+// Bytes limits the size of a member's writes between admission and commit.
+//
+// One write at a time, the sample, is timed. As in FAST TCP, the window is
+//
+//	bytesMin + speed × target
+//
+// where speed is the rate of this member's commits, and target is the latency that a full window should have (see
+// latency). All members see the same queue, so together they keep that queue near the target, and bytesMin divides the
+// throughput among them.
+type Bytes struct {
+	size, most int64
+	speed      float64 // bytes per second
+	latency    latency
+
+	// admitted and committed count this member's bytes. all counts the committed bytes of all members.
+	admitted, committed, all int64
+	sample                   sample
+	held                     bool // a write has waited since the last sample
+
+	// burst is the number of bytes that have been admitted since burstAt (see Wait).
+	burst   int64
+	burstAt time.Duration
+}
+
+// sample is the write that is being timed, with the counters at its admission.
+type sample struct {
+	bytes                    int64 // 0 if there is no sample
+	began                    time.Duration
+	admitted, committed, all int64
+}
+
+const (
+	bytesMin = 128 << 10
+	// assumedSpeed holds while no write waits. A low rate then only shows that the clients send little.
+	assumedSpeed = 48 << 20
+)
+
+// NewBytes returns a window that never exceeds the given size.
+func NewBytes(most int64) Bytes {
+	w := Bytes{most: most, speed: assumedSpeed}
+	w.resize()
+	return w
+}
+
+// Size returns the bytes in flight below which the member admits another write.
+func (w *Bytes) Size() int64 { return w.size }
+
+// Base returns the latency of a commit that meets no queue.
+func (w *Bytes) Base() time.Duration { return w.latency.base }
+
+// Admitted records a write, which becomes the sample unless a sample is in flight.
+func (w *Bytes) Admitted(now time.Duration, bytes int64) {
+	w.admitted += bytes
+	w.burst += bytes
+	if w.sample.bytes == 0 {
+		w.sample = sample{bytes: bytes, began: now, admitted: w.admitted, committed: w.committed, all: w.all}
+	}
+}
+
+// Held records that a write has had to wait, for either window.
+func (w *Bytes) Held() { w.held = true }
+
+// Written records the duration of a WAL write.
+func (w *Bytes) Written(took time.Duration) {
+	w.latency.write = took
+	w.latency.sync = min(w.latency.sync, took)
+}
+
+// Lost records that bytes have left the window without a commit. The sample may be among those bytes.
+func (w *Bytes) Lost(bytes int64) {
+	w.committed += bytes
+	w.sample = sample{}
+}
+
+// Committed records the commit of some bytes of this member, among the bytes of all members.
+func (w *Bytes) Committed(now time.Duration, own, all int64) {
+	w.committed += own
+	w.all += all
+	s := w.sample
+	if s.bytes == 0 || w.committed < s.admitted {
+		return
+	}
+	took := max(now-s.began, time.Microsecond)
+	w.latency.measure(now, took, max(w.all-s.all, s.bytes), s.bytes)
+	rate := float64(w.committed-s.committed) / took.Seconds()
+	switch {
+	case !w.held:
+		w.speed = max(w.speed, rate, assumedSpeed)
+	case took > w.latency.target():
+		w.speed = max(w.speed/4, rate)
+	default:
+		w.speed = max(w.speed, rate)
+	}
+	w.held = false
+	w.sample = sample{}
+	w.resize()
+}
+
+// resize trusts only a demonstrated speed for the disks' time, because a slow link would need many seconds for the excess.
+func (w *Bytes) resize() {
+	l := &w.latency
+	size := w.speed*l.usual().Seconds() + min(w.speed, 3*l.rate)*l.forDisks().Seconds()
+	w.size = min(bytesMin+int64(size), w.most)
+}
+
+// Wait reports whether the member must wait before it admits more, and for how long if no commit is needed.
+//
+// A whole window that travels as one batch would use the link, the disks and the apply actor in turn, rather than
+// together. Writes are therefore admitted in eighths of the window, a quarter faster than a window is committed.
+func (w *Bytes) Wait(now time.Duration, inFlight int64) (wait bool, pause time.Duration) {
+	if inFlight >= w.size {
+		return true, 0
+	}
+	if inFlight > 0 && w.burst < max(w.size/8, bytesMin) {
+		return false, 0
+	}
+	spacing := times(min(w.latency.last, w.latency.target()), 0.8*float64(w.burst)/float64(w.size))
+	if pause = w.burstAt + spacing - now; inFlight > 0 && pause >= time.Microsecond {
+		return true, pause
+	}
+	w.BeginBurst(now)
+	return false, 0
+}
+
+// BeginBurst ends a pause.
+func (w *Bytes) BeginBurst(now time.Duration) {
+	w.burst = 0
+	w.burstAt = now
+}

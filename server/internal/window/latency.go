@@ -1,0 +1,112 @@
+package window
+
+import "time"
+
+// latency finds the part of a commit's latency that is no queue: round trips, syncs and stalls. Only samples with few
+// bytes can raise that part. Otherwise a queue would raise the window, which would in turn lengthen the queue.
+type latency struct {
+	last time.Duration // of the last sample
+	// write is the duration of the last WAL write, and sync that of the shortest since the base was last measured.
+	write, sync time.Duration
+	// rate is the mean of the last few samples' rates, in bytes per second of all members. A long sample counts no more
+	// than a short sample, so stalls hardly lower the mean.
+	rate float64
+
+	// base is the latency without a queue. Any sample can lower the base. A run of quiet samples, without a lower sample
+	// among them, raises the base to the lowest of those samples.
+	base, lowest time.Duration
+	quiet        int // the length of that run
+	known        bool
+
+	// stall is the longest recent stall that had a predecessor, and counts until the time expires.
+	stall, expires time.Duration
+	// lone is the last stall, and is a predecessor until the time forgotten.
+	lone, forgotten time.Duration
+}
+
+const (
+	// quietBytes and quietRate limit the other writes in a quiet sample's flight. The smallest windows of all members
+	// together stay below quietBytes.
+	quietBytes = 10 * bytesMin
+	quietRate  = 16 << 20
+	quietRun   = 4
+	// A sample has stalled if its rate is at most 1/stallRatio of the mean.
+	stallRatio = 4
+	// stallMin keeps the scheduling of a busy machine from counting.
+	stallMin = 25 * time.Millisecond
+	// stallHold is the number of its own lengths for which a stall counts.
+	stallHold = 24
+	// writesMax limits a WAL write, as a multiple of a sync. A disk that syncs for an eighth of its time is nearly saturated.
+	writesMax = 8
+	// forDisksMax keeps a full window well below the timeout of a request.
+	forDisksMax = 1500 * time.Millisecond
+)
+
+// measure records a sample. bytes were committed during its flight, and own of those bytes are the sample's own.
+func (l *latency) measure(now, took time.Duration, bytes, own int64) {
+	rate := float64(bytes) / took.Seconds()
+	l.last = took
+	l.rate += (rate - l.rate) / 8
+	l.measureBase(took, l.isQuiet(took, bytes-own))
+	if now >= l.expires {
+		l.stall = 0
+	}
+	expected := l.rate
+	if 3*l.write >= took { // the member's own disk explains the time, so the links aren't to blame
+		expected = max(expected, quietRate)
+	}
+	if rate*stallRatio <= expected && took >= stallMin+2*l.base {
+		l.stalled(now, took)
+	}
+}
+
+// isQuiet reports whether a sample has met no queue, given the bytes of the other writes in its flight. Under load that
+// needs a window that has shrunk in vain: the sample is still far too late.
+func (l *latency) isQuiet(took time.Duration, others int64) bool {
+	few := others <= min(quietBytes, int64(quietRate*took.Seconds()))
+	return few && (others <= bytesMin/2 || took > l.usual()*3/2)
+}
+
+func (l *latency) measureBase(took time.Duration, quiet bool) {
+	l.base = min(l.base, took)
+	l.lowest = min(l.lowest, took)
+	if !quiet {
+		return
+	}
+	if l.quiet == 0 {
+		l.lowest = took
+	}
+	l.quiet++
+	if l.quiet == quietRun || !l.known {
+		l.base = l.lowest
+		l.sync = min(l.base, l.write)
+		l.quiet = 0
+		l.known = true
+	}
+}
+
+// stalled records a stall. A single stall, such as an election, doesn't enlarge the window.
+func (l *latency) stalled(now, took time.Duration) {
+	if now < l.forgotten {
+		repeated := min(took, l.lone)
+		l.stall = max(l.stall, repeated)
+		l.expires = max(l.expires, now+stallHold*repeated)
+	}
+	if took >= l.lone/2 || now >= l.forgotten { // a short stall doesn't replace a long stall
+		l.lone = took
+		l.forgotten = max(now, l.expires) + 8*took
+	}
+}
+
+// usual returns the latency of a full window on fast disks. Under group commit, a write also waits for the preceding commit.
+func (l *latency) usual() time.Duration { return queue + 2*l.base }
+
+// forDisks returns the time by which disks extend the target. A disk writes nothing while it syncs, so a slow disk needs
+// two batches that take much longer than a sync. A write can also wait for two stalls, and a third lets the window grow.
+func (l *latency) forDisks() time.Duration {
+	batches := l.base + 2*min(l.write, writesMax*l.sync)
+	return min(max(batches-l.usual(), 0)+3*l.stall, forDisksMax)
+}
+
+// target returns the latency that a full window should have.
+func (l *latency) target() time.Duration { return l.usual() + l.forDisks() }
