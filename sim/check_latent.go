@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
-// Checks S4 to S7 detect latent faults: a loss that a repair would hide, or a loss that only a power failure at the right
+// Checks S4 to S7, and parts of S1 and M1, detect latent faults: a loss that a repair would hide, or a loss that only a power failure at the right
 // moment would cause. The run continues after such a finding, and reports the finding only if no other check fails. A bug
 // that does visible harm is therefore reported by that harm. These checks have their own random stream and perform no
 // operation on a member's disk, so they don't change the run.
@@ -20,7 +20,7 @@ type latentFault struct {
 
 // seeksLatentFaults reports whether the checks apply. Members that omit a lesson's rule promise less than the checks
 // require.
-func (w *World) seeksLatentFaults() bool { return w.latent == nil && !w.withoutRule }
+func (w *World) seeksLatentFaults() bool { return w.latent == nil && !w.skipLatent }
 
 // latent records a violation of a safety property, without ending the run.
 func (ck *nodeChecker) latent(check, format string, args ...any) {

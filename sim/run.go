@@ -57,6 +57,9 @@ type Options struct {
 	// the client history. The other checks of package linearizability, and the checks during the run, are always
 	// on.
 	Porcupine bool
+	// SkipLatent omits the checks for faults that have done no visible harm yet, such as a missing sync (README.md,
+	// "Checks"). The run is the same, and takes less time.
+	SkipLatent bool
 }
 
 // Result is the outcome of a run.

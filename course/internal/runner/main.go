@@ -111,8 +111,10 @@ func judgeUnit(c unit.Check) (o rebuild.Outcome) {
 	}
 }
 
-// options leaves Porcupine off, as the explorer does, so that the explorer can show each failure.
+// options leaves Porcupine off, as the explorer does, so that the explorer can show each failure. A lab's score depends
+// only on visible harm, so latent faults don't count.
 func options(run rebuild.Run) (o sim.Options, err error) {
+	o.SkipLatent = true
 	if run.Text != "" {
 		o.Scenario, err = sim.ParseScenario(run.Text)
 		return o, err
