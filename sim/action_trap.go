@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/sim/internal/site"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 var trapVerb = verb{"trap", []param{pTarget, pWord(false, "error", "nospace", "kill", "crash"), pOps, pPattern, pErrors, pDowntime}, doTrap,
@@ -91,7 +93,7 @@ func (n *Node) springTrap(op disk.Op) disk.Fault {
 	if left.Times--; left.Times <= 0 {
 		f.traps = slices.Delete(f.traps, i, i+1)
 	}
-	n.w.count.add("traps sprung " + a.Word)
+	n.noteSprung(&a, op)
 	err := disk.ErrIO
 	switch a.Word {
 	case "kill":
@@ -104,8 +106,20 @@ func (n *Node) springTrap(op disk.Op) disk.Fault {
 		err = disk.ErrNoSpace
 	}
 	if site.Observe != nil && op.Kind.Changes() {
-		site.Observe(new(site.Finder).Current(), op.Kind.String(), true)
+		site.Observe(f.finder.Current(), op.Kind.String(), true)
 	}
 	n.noteFailedOp(op, &trouble{name: a.Verb, err: err})
 	return disk.Fault{Err: err, Stored: int(op.Size * a.Disk.Landing / 100)}
+}
+
+// noteSprung records when and where a trap springs, which can be long after the trap was set.
+func (n *Node) noteSprung(trap *Action, op disk.Op) {
+	w := n.w
+	text := fmt.Sprintf("%s at %v %s", trap.Word, op.Kind, op.Name)
+	if stack := w.faults.finder.Current().Stack; stack != "" {
+		text += " in " + stack
+	}
+	w.count.add("traps sprung " + trap.Word)
+	w.trace.line(w.now, eventFault, uint8(n.id), "trap springs: %s", text)
+	w.faults.sprung = append(w.faults.sprung, fmt.Sprintf("at %s n%d: %s", syntax.FormatSeconds(w.now), n.id, text))
 }

@@ -54,9 +54,8 @@ func (p *Plan) aimAtSites(o Options) {
 
 // siteFaults sets traps for the disk operations of one run.
 type siteFaults struct {
-	w      *World
-	d      draw
-	finder site.Finder
+	w *World
+	d draw
 	// changePPM and readPPM are the probabilities of a fault at the first visit of a place. The k-th visit has 1/k of that
 	// probability, so a place's faults grow only with the logarithm of its visits.
 	changePPM, readPPM int
@@ -116,7 +115,7 @@ func (s *siteFaults) visit(n *Node, op disk.Op) {
 	var at site.Site
 	p, ppm := s.placeOf(n, op)
 	if ppm > 0 {
-		at = s.finder.Current()
+		at = w.faults.finder.Current()
 		p.stack = at.Stack
 		s.visits[p]++
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/site"
 )
 
 // faultKind is an index in faultTable.
@@ -195,7 +196,10 @@ type faultPlanner struct {
 	operators []*operator
 	// traps are the "trap" actions that still wait, with their remaining counts.
 	traps []Action
-	sites *siteFaults // nil unless this run draws faults by site
+	// sprung describes each operation that a trap has hit (Result.Traps).
+	sprung []string
+	finder site.Finder
+	sites  *siteFaults // nil unless this run draws faults by site
 }
 
 // repair undoes one fault.

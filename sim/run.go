@@ -80,6 +80,8 @@ type Result struct {
 	Film      *Film
 	// Script lists the actions of the run.
 	Script []Action
+	// Traps has a line for each disk operation at which a trap sprang, with the time, the member, the file and the call stack.
+	Traps []string
 	// Recent are the last lines of the trace before a failure.
 	Recent []string
 	// History is the clients' history, for package linearizability and [Result.Render].
@@ -188,6 +190,7 @@ func (w *World) result() Result {
 	r := Result{
 		Seed: w.plan.Seed, Plan: w.plan.text(), Hash: w.trace.sum(), Events: w.trace.events,
 		Virtual: w.now, Count: w.count, Failure: w.failure, Fork: w.fork, Script: w.script, History: w.clientHistory,
+		Traps: w.faults.sprung,
 	}
 	w.stopMeter()
 	if r.Metrics = w.metrics; len(w.scenario.unplayed) > 0 {

@@ -70,9 +70,9 @@ func (w *World) foundLeader() string {
 func (n *Node) foundRole() string {
 	switch {
 	case n.waiting():
-		return fmt.Sprintf("can't finish starting (%v)", n.host.Condition)
+		return fmt.Sprintf("can't finish starting (%v)%s", n.host.Condition, n.lastErrorText())
 	case !n.up:
-		return "is down"
+		return "is down" + n.lastErrorText()
 	}
 	role := map[raft.Role]string{raft.Leader: "the leader", raft.Follower: "a follower", raft.Candidate: "a candidate", raft.PreCandidate: "a pre-candidate"}
 	return fmt.Sprintf("is %s in term %d", role[n.last.role], n.last.term)

@@ -3,6 +3,8 @@ package sim
 import (
 	"strings"
 	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
 // failureOf returns the text of a scenario's failure, or "" if it passes.
@@ -107,5 +109,19 @@ func TestCounterOfZeroIsNotCalledUnknown(t *testing.T) {
 		if got := failureOf(t, "nodes 1\nexpect leader\nput x 1\nexpect count "+condition+" within 1ms\n"); !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestMemberThatStaysDownShowsItsLastError(t *testing.T) {
+	const broken = "closing off\nput x 1\nkill 3\nat 5 diskerror 3 open for 2s\nstart 3\n"
+	if got := failureOf(t, broken+"claim up 3"); !strings.Contains(got, "(last error, at 5.00s: ") || !strings.Contains(got, disk.ErrIO.Error()) {
+		t.Errorf("after a failed start: %s", got)
+	}
+	if got := failureOf(t, broken+"wait 2s\nexpect up 3\nkill 3\nclaim up 3"); !strings.HasSuffix(got, "n3 is down") {
+		t.Errorf("after a complete start and a kill: %s", got)
+	}
+	got := failureOf(t, "put x 1\ntrap 2 error sync in data/N.wal\ntrap 3 error sync in data/N.wal\nsend put x 2\nwait 2ms\nleave 2 down\nleave 3 down")
+	if !strings.Contains(got, "n3 down (last error, at ") || !strings.Contains(got, disk.ErrIO.Error()) {
+		t.Errorf("in a stuck cluster: %s", got)
 	}
 }

@@ -105,7 +105,7 @@ func (w *World) missing(a *Action) string {
 		case a.Verb == "start" && n.up:
 			return fmt.Sprintf(": member %d is already running", n.id)
 		case !n.up && a.Verb != "partition":
-			return fmt.Sprintf(": member %d is down", n.id)
+			return fmt.Sprintf(": member %d is down%s", n.id, n.lastErrorText())
 		}
 	}
 	if a.Verb == "partition" {

@@ -92,7 +92,25 @@ func (f *simFlags) print(w io.Writer, r *sim.Result) {
 	if f.unclaimed {
 		fmt.Fprintln(w, "claims were not checked, because they describe the run with the scenario's own seed")
 	}
+	if r.Failure != nil {
+		fmt.Fprint(w, trapsText(r, trapsPrinted))
+	}
 	fmt.Fprintf(w, "trace hash %016x\n%s\n", r.Hash, f.story(r))
+}
+
+// trapsPrinted is the number of sprung traps that a failed run prints. The trace has all of them.
+const trapsPrinted = 5
+
+// trapsText lists the last traps that sprang, up to a limit.
+func trapsText(r *sim.Result, limit int) string {
+	if len(r.Traps) == 0 {
+		return ""
+	}
+	heading := "traps that sprang:"
+	if len(r.Traps) > limit {
+		heading = fmt.Sprintf("traps that sprang (the last %d of %d):", limit, len(r.Traps))
+	}
+	return heading + "\n  " + strings.Join(r.Traps[max(0, len(r.Traps)-limit):], "\n  ") + "\n"
 }
 
 func printDetails(w io.Writer, r *sim.Result) {

@@ -79,6 +79,7 @@ func (f *shrinkFlags) shrink(c *cobra.Command) error {
 	status.Clear()
 	after := sim.CountActions(least)
 	head := fmt.Sprintf("Seed %d%s, minimized from %d to %d actions. It fails with\n%v", f.seed, f.bugFlag(), before, after, played.Failure)
+	head = strings.TrimSpace(head) + "\n" + trapsText(&played, len(played.Traps))
 	head = "# " + strings.ReplaceAll(strings.TrimSpace(head), "\n", "\n# ") + "\n"
 	if err := os.WriteFile(f.file, []byte(head+sim.Script(o, least)), 0o644); err != nil {
 		return cli.ExitWith(cli.ExitNo, err)
