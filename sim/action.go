@@ -117,6 +117,7 @@ func (w *World) perform(a Action) bool {
 	a.Verb, a.At = v.name, w.now
 	// Record the action first, because executing it may end the run.
 	w.script = append(w.script, a)
+	w.roles = append(w.roles, w.currentRoles())
 	if !v.do(w, &a) {
 		w.script = w.script[:len(w.script)-1]
 		return false

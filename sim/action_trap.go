@@ -59,6 +59,12 @@ func filePattern(name string) string {
 	return string(pattern)
 }
 
+// waitingTrap is a trap with its remaining counts.
+type waitingTrap struct {
+	Action
+	statement string // the action as it was set
+}
+
 func doTrap(w *World, a *Action) bool {
 	trap := *a
 	if n := w.target(a.Who); n != nil {
@@ -66,13 +72,13 @@ func doTrap(w *World, a *Action) bool {
 	} else if !w.plan.bySite { // a recorded trap can precede the addition of its member
 		return false
 	}
-	w.faults.traps = append(w.faults.traps, trap)
+	w.faults.traps = append(w.faults.traps, waitingTrap{trap, a.String()})
 	return true
 }
 
 // trapFor returns the index of the first trap that waits for an operation, or -1.
 func (n *Node) trapFor(op disk.Op) int {
-	return slices.IndexFunc(n.w.faults.traps, func(a Action) bool {
+	return slices.IndexFunc(n.w.faults.traps, func(a waitingTrap) bool {
 		suits := slices.Contains(a.Disk.Kinds, op.Kind) || a.Disk.Kinds == nil && op.Kind.Changes()
 		return suits && a.Who.ID == n.id && a.Disk.Part == filePattern(op.Name)
 	})
@@ -97,7 +103,7 @@ func (n *Node) springTrap(op disk.Op) disk.Fault {
 	err := disk.ErrIO
 	switch a.Word {
 	case "kill":
-		d.hit, n.killAt = true, &a
+		d.hit, n.killAt = true, &a.Action
 		return disk.Fault{Err: disk.ErrStopped}
 	case "crash":
 		d.hit, n.killAt, n.outage = true, nil, a.For
@@ -113,11 +119,14 @@ func (n *Node) springTrap(op disk.Op) disk.Fault {
 }
 
 // noteSprung records when and where a trap springs, which can be long after the trap was set.
-func (n *Node) noteSprung(trap *Action, op disk.Op) {
+func (n *Node) noteSprung(trap *waitingTrap, op disk.Op) {
 	w := n.w
 	text := fmt.Sprintf("%s at %v %s", trap.Word, op.Kind, op.Name)
 	if stack := w.faults.finder.Current().Stack; stack != "" {
 		text += " in " + stack
+	}
+	if _, again := w.faults.sprangAt[trap.statement]; !again {
+		w.faults.sprangAt[trap.statement] = w.now
 	}
 	w.count.add("traps sprung " + trap.Word)
 	w.trace.line(w.now, eventFault, uint8(n.id), "trap springs: %s", text)

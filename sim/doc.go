@@ -32,7 +32,7 @@
 //	faults     faults.go, fault_*.go              the random choice of faults
 //	           fault_sites.go, internal/site      the choice of disk faults by call site
 //	           action*.go, operator.go            actions, operator procedures
-//	           shrink.go                          minimization of a failing run
+//	           shrink*.go                         minimization of a failing run
 //	clients    client*.go, program*.go            the workload, a user's function as a client
 //	checks     check_*.go                         the checks, by family
 //	           shadow.go, oracle.go, history.go   the references that the checks compare with

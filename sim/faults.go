@@ -194,12 +194,12 @@ type faultPlanner struct {
 	size int
 	// operators are those that have begun a procedure.
 	operators []*operator
-	// traps are the "trap" actions that still wait, with their remaining counts.
-	traps []Action
+	traps     []waitingTrap
 	// sprung describes each operation that a trap has hit (Result.Traps).
-	sprung []string
-	finder site.Finder
-	sites  *siteFaults // nil unless this run draws faults by site
+	sprung   []string
+	sprangAt map[string]int64 // see Result.sprangAt
+	finder   site.Finder
+	sites    *siteFaults // nil unless this run draws faults by site
 }
 
 // repair undoes one fault.
@@ -209,7 +209,9 @@ type repair struct {
 	undo func()
 }
 
-func newFaultPlanner(w *World) *faultPlanner { return &faultPlanner{w: w, d: w.faultDraw} }
+func newFaultPlanner(w *World) *faultPlanner {
+	return &faultPlanner{w: w, d: w.faultDraw, sprangAt: map[string]int64{}}
+}
 
 // start schedules each enabled kind of fault at its own interval.
 func (f *faultPlanner) start() {

@@ -93,6 +93,10 @@ type Result struct {
 	failedLine int        // the scenario's first unfinished line
 	calls      []string   // the last calls of Options.Program
 	explainer  *explainer // nil if there is no Film
+
+	// For the shrinker: the members before each action, and when each trap first sprang, by the trap's statement.
+	roles    []roles
+	sprangAt map[string]int64
 }
 
 // Plan returns the text that a run prints first: the settings and the faults that its seed selects. It doesn't run
@@ -190,7 +194,7 @@ func (w *World) result() Result {
 	r := Result{
 		Seed: w.plan.Seed, Plan: w.plan.text(), Hash: w.trace.sum(), Events: w.trace.events,
 		Virtual: w.now, Count: w.count, Failure: w.failure, Fork: w.fork, Script: w.script, History: w.clientHistory,
-		Traps: w.faults.sprung,
+		Traps: w.faults.sprung, sprangAt: w.faults.sprangAt, roles: w.roles,
 	}
 	w.stopMeter()
 	if r.Metrics = w.metrics; len(w.scenario.unplayed) > 0 {

@@ -29,6 +29,8 @@ func (s *Shrinker) Shrink(script []Action) []Action {
 // ShrinkRun shrinks the actions of a failed run, and sets Fails itself; run repeats the failed run with another script.
 // ShrinkRun returns the script and its result, or false if the original actions don't repeat the failure.
 //
+// Besides removing actions, ShrinkRun may change their times and exchange the members that they name.
+//
 // No action of the script follows the failure. Faults are healed after a script's last line, so a script whose failure
 // needs more time ends with the marker "end" ([CountActions]).
 func (s *Shrinker) ShrinkRun(failed *Result, run func(script []Action) Result) (least []Action, played Result, ok bool) {
@@ -43,7 +45,12 @@ func (s *Shrinker) ShrinkRun(failed *Result, run func(script []Action) Result) (
 	if !s.Fails(failed.FailingScript()) {
 		return nil, Result{}, false
 	}
-	s.Shrink(least) // its result is the last script that failed
+	// Each step leaves its result in least, as the last script that failed.
+	s.cutStretches(least, &played, firstIdleRounds)
+	s.Shrink(least)
+	if s.cutStretches(least, &played, lastIdleRounds) {
+		s.Shrink(least)
+	}
 	s.dropAfter(least, played.Failure.At)
 	return least, played, true
 }

@@ -17,10 +17,11 @@ const shrinkHelp = `Reduce a failing seed to the faults that cause the failure.
 
 A run records its faults as actions: which member was killed, paused or isolated, when
 and for how long. "shrink" repeats the run with fewer and shorter actions (delta
-debugging), and keeps those that the same check needs in order to fail. The result is a
-scenario file for "holdfast sim replay FILE". The seed's settings, workload and
-background fault rates are unchanged. No action follows the failure; a last line "end"
-only keeps the faults in effect until the failure.`
+debugging), and keeps those that the same check needs in order to fail. It may also
+change the actions' times and exchange their members. The result is a scenario file for
+"holdfast sim replay FILE". The seed's settings, workload and background fault rates are
+unchanged. No action follows the failure; a last line "end" only keeps the faults in
+effect until the failure.`
 
 // shrinkFlags are the flags of "holdfast sim shrink"; some are those of sim.
 type shrinkFlags struct {

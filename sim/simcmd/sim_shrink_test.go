@@ -153,3 +153,28 @@ func TestSimFaults(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// The shrunk file and its replay say where each trap sprang.
+func TestSimShrinkShowsTraps(t *testing.T) {
+	run, measure := runSimulation, measureSimulation
+	t.Cleanup(func() { runSimulation, measureSimulation = run, measure })
+	runSimulation = func(o sim.Options) sim.Result {
+		r := sim.Run(o)
+		if len(r.Traps) > 0 {
+			r.Class = sim.Unsafe
+			r.Failure = &sim.Failure{Class: sim.Unsafe, Check: "no trap springs", At: r.Virtual}
+		}
+		return r
+	}
+	measureSimulation = runSimulation
+	file := filepath.Join(t.TempDir(), "least.txt")
+	if out, err := sub(t, "shrink", "--seed", "1", "--chaos", "2s", "--faults", "sites", "--file", file, "--runs", "5"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), "\n# traps that sprang:\n#   at ") {
+		t.Errorf("%v\n%s", err, text)
+	}
+	if out, _ := sub(t, "replay", file, "--report", t.TempDir()); !strings.Contains(out, "traps that sprang") {
+		t.Error(out)
+	}
+}
