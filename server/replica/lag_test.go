@@ -65,6 +65,11 @@ func TestWhoReportsLag(t *testing.T) {
 	if from := core.lagsFrom(); from != math.MaxUint64 {
 		t.Errorf("a member with an idle apply actor lags from tick %d", from)
 	}
+	core.applyCredit--
+	core.lag.applied(core.applied + 1)
+	if from := core.lagsFrom(); from != math.MaxUint64 {
+		t.Errorf("a member with a single entry lags from tick %d", from)
+	}
 }
 
 // Each case gives a follower a notice at every tick, and counts the ticks at which that follower pauses. An election
@@ -138,6 +143,17 @@ func TestOwnBacklogSendsNoNotice(t *testing.T) {
 		core.tickLag(&out)
 		if sent := len(out.Frames) > 0; sent != (own == 0) {
 			t.Errorf("after %v of own work: %d notices", own, len(out.Frames))
+		}
+	}
+}
+
+func TestUnappliedIsBounded(t *testing.T) {
+	var l lag
+	for tick := range uint64(2 * unappliedMax) {
+		l.committed(raft.Index(2*tick+1), 0, tick)
+		l.committed(raft.Index(2*tick+2), 0, tick)
+		if want := min(int(tick)+1, unappliedMax); len(l.unapplied) != want {
+			t.Fatalf("%d records after tick %d, want %d", len(l.unapplied), tick, want)
 		}
 	}
 }

@@ -355,3 +355,26 @@ func TestCorrectionIsBounded(t *testing.T) {
 		t.Errorf("the corrected estimate is %v", cost)
 	}
 }
+
+// A write that can't complete before its deadline fails early, so that its flow's later writes have time to succeed.
+func TestHopelessWriteFailsEarly(t *testing.T) {
+	c := newCluster(t, 1, nil)
+	l := c.leader()
+	var o outcomes
+	resume := l.holdEntries()
+	o.send(l, "slow", new(Flow), 1, putOf(4<<20))
+	const latency = 3
+	c.settle()
+	c.tick(latency)
+	resume()
+	l.holdEntries()
+	o.send(l, "first", new(Flow), 1, putOf(4<<20))
+	o.send(l, "waiting", new(Flow), 1, putOf(1<<20))
+	c.settle()
+	c.tick(l.r.Core.cfg.RequestTimeoutTicks - 2*latency - 1)
+	early := len(o.errs["waiting"])
+	c.tick(1)
+	if errs := o.errs["waiting"]; early != 0 || len(errs) != 1 || errs[0] != ErrTimeout {
+		t.Errorf("%d errors before two latencies remained, and then %v", early, errs)
+	}
+}

@@ -65,10 +65,7 @@ func (w *Bytes) Admitted(now time.Duration, bytes int64) {
 func (w *Bytes) Held() { w.held = true }
 
 // Written records the duration of a WAL write.
-func (w *Bytes) Written(took time.Duration) {
-	w.latency.write = took
-	w.latency.sync = min(w.latency.sync, took)
-}
+func (w *Bytes) Written(took time.Duration) { w.latency.write = took }
 
 // Lost records that bytes have left the window without a commit. The sample may be among those bytes.
 func (w *Bytes) Lost(bytes int64) {

@@ -6,7 +6,7 @@ import "time"
 // bytes can raise that part. Otherwise a queue would raise the window, which would in turn lengthen the queue.
 type latency struct {
 	last time.Duration // of the last sample
-	// write is the duration of the last WAL write, and sync that of the shortest since the base was last measured.
+	// write is the duration of the last WAL write, and sync is that duration when the base was last measured.
 	write, sync time.Duration
 	// rate is the mean of the last few samples' rates, in bytes per second of all members. A long sample counts no more
 	// than a short sample, so stalls hardly lower the mean.
@@ -20,8 +20,8 @@ type latency struct {
 
 	// stall is the longest recent stall that had a predecessor, and counts until the time expires.
 	stall, expires time.Duration
-	// lone is the last stall, and is a predecessor until the time forgotten.
-	lone, forgotten time.Duration
+	// previous is the last stall, which counts as a predecessor until the time forgotten.
+	previous, forgotten time.Duration
 }
 
 const (
@@ -79,7 +79,7 @@ func (l *latency) measureBase(took time.Duration, quiet bool) {
 	l.quiet++
 	if l.quiet == quietRun || !l.known {
 		l.base = l.lowest
-		l.sync = min(l.base, l.write)
+		l.sync = l.write
 		l.quiet = 0
 		l.known = true
 	}
@@ -88,14 +88,12 @@ func (l *latency) measureBase(took time.Duration, quiet bool) {
 // stalled records a stall. A single stall, such as an election, doesn't enlarge the window.
 func (l *latency) stalled(now, took time.Duration) {
 	if now < l.forgotten {
-		repeated := min(took, l.lone)
+		repeated := min(took, l.previous)
 		l.stall = max(l.stall, repeated)
 		l.expires = max(l.expires, now+stallHold*repeated)
 	}
-	if took >= l.lone/2 || now >= l.forgotten { // a short stall doesn't replace a long stall
-		l.lone = took
-		l.forgotten = max(now, l.expires) + 8*took
-	}
+	l.previous = took
+	l.forgotten = max(now, l.expires) + 8*took
 }
 
 // usual returns the latency of a full window on fast disks. Under group commit, a write also waits for the preceding commit.
@@ -104,7 +102,7 @@ func (l *latency) usual() time.Duration { return queue + 2*l.base }
 // forDisks returns the time by which disks extend the target. A disk writes nothing while it syncs, so a slow disk needs
 // two batches that take much longer than a sync. A write can also wait for two stalls, and a third lets the window grow.
 func (l *latency) forDisks() time.Duration {
-	batches := l.base + 2*min(l.write, writesMax*l.sync)
+	batches := l.base + 2*min(l.write, writesMax*min(l.sync, l.base))
 	return min(max(batches-l.usual(), 0)+3*l.stall, forDisksMax)
 }
 
