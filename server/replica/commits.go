@@ -111,6 +111,11 @@ func (c *Core) releaseCommitted() {
 	t.bytesWindow.Committed(now, own, all)
 }
 
+// ownAppended reports whether the oldest uncommitted writes have reached the log.
+func (q *commits) ownAppended() bool {
+	return len(q.sent) > 0 && slices.ContainsFunc(q.appended, func(e appendedEntries) bool { return e.seq >= q.sent[0].seq })
+}
+
 // forgetCompleted drops the records of writes that have completed without a known commit.
 func (q *commits) forgetCompleted(pendingFrom uint64) {
 	n := 0

@@ -40,10 +40,9 @@ type lastEstimate struct {
 	at    uint64 // tick
 }
 
-// confirm records an applied write. The actual cost raises the estimate if the range has grown. An estimate that has
-// proved far too high isn't confirmed, and expires.
+// confirm records an applied write. Only the apply actor's estimates count, so an estimate expires however often it is reused.
 func (l *lastEstimate) confirm(t *turn, now uint64) {
-	if !t.fixed && t.estimated && t.cost >= t.estimate/2 {
+	if !t.fixed && t.estimated && !t.reused && t.cost > 0 {
 		*l = lastEstimate{shape: t.shape, cost: max(t.estimate, t.cost), at: now}
 	}
 }
@@ -60,6 +59,7 @@ func (c *Core) estimateNow(f *Flow, r *Request) {
 	if t.shape == f.last.shape && c.now-f.last.at < uint64(c.cfg.ElectionTicks) {
 		t.estimate = max(t.estimate, f.last.cost)
 		t.estimated = true
+		t.reused = true
 	}
 }
 

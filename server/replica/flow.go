@@ -32,6 +32,7 @@ type turn struct {
 	estimate  time.Duration
 	fixed     bool   // the cost doesn't depend on the stored data
 	estimated bool   // the cost is fixed, or the apply actor has estimated the cost
+	reused    bool   // the estimate is that of an earlier write
 	shape     uint64 // see state.Estimator.Shape
 	// lane is nil until the write is admitted. The marks are the results of outstanding.add.
 	lane               *lane

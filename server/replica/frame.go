@@ -62,7 +62,7 @@ func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 			c.noteReceived(ev.message.Entries)
 		}
 	case ev.forward != nil && len(ev.forward.items) == 0:
-		c.noteLag(ev.from)
+		c.noteLag(ev.from, ev.forward.boot != noticeBoot)
 	case ev.forward != nil:
 		c.forwarded(ev.from, ev.forward)
 	case ev.replies != nil && ev.replies.boot == c.origin.Boot:

@@ -15,13 +15,15 @@ import (
 // their main lanes (see turns). The notice is a forward frame without requests, which older releases ignore.
 //
 // A slow minority must not slow the cluster much. A peer pauses for a follower only if the peer would still be busy for
-// eight ninths of the time, so a moderate load never pauses. The peer also ignores a follower that lags for half an
-// election timeout without a break. The leader has no such limits, because its apply actor serves all renewals.
+// eight ninths of the time, so a moderate load never pauses. The peer ignores the follower after a pause of half an
+// election timeout, or a lag of ten election timeouts. The leader has no such limits, because its apply actor serves
+// all renewals.
 type lag struct {
-	unapplied []committedEntries // oldest first
-	peers     []raft.NodeID      // empty on a learner
-	behind    []laggingPeer
-	paused    bool // the main lane waits for a peer
+	unapplied  []committedEntries // oldest first
+	peers      []raft.NodeID      // empty on a learner
+	behind     []laggingPeer
+	paused     bool // the main lane waits for a peer
+	pauseTicks int  // the length of that pause
 	// excusedUntil is the tick until which this member ignores notices.
 	excusedUntil uint64
 	// credit grows by 1 for each tick in which this member has work, and falls by idleCost for each other tick. Its
@@ -40,9 +42,15 @@ type laggingPeer struct {
 	id    raft.NodeID
 	since uint64 // the tick since which the peer's notices have had no gap
 	until uint64 // the tick at which the peer's last notice ends
+	// eager is set for release 0.7, which also reports the backlog behind its own clients' long commands.
+	eager bool
+	// ignored is set, until the notices end, once a pause has lasted for half an election timeout.
+	ignored bool
 }
 
 const (
+	// noticeBoot is the boot number in a notice. Release 0.7 sends its real boot number, which is at least 1.
+	noticeBoot = 0
 	// noticeTicks is the life of a notice. The next notice arrives a tick later, but the members' ticks aren't aligned.
 	noticeTicks = 2
 	// lagMin is more than the backlog that full windows cause.
@@ -89,7 +97,7 @@ func (l *lag) setPeers(config *raft.Configuration, self raft.NodeID) {
 }
 
 // noteLag records a peer's notice.
-func (c *Core) noteLag(from raft.NodeID) {
+func (c *Core) noteLag(from raft.NodeID, eager bool) {
 	l := &c.lag
 	i := slices.IndexFunc(l.behind, func(p laggingPeer) bool { return p.id == from })
 	if i < 0 {
@@ -97,6 +105,7 @@ func (c *Core) noteLag(from raft.NodeID) {
 		l.behind = append(l.behind, laggingPeer{id: from, since: c.now})
 	}
 	l.behind[i].until = c.now + noticeTicks
+	l.behind[i].eager = eager
 	l.paused = c.mustPause()
 }
 
@@ -105,13 +114,16 @@ func (c *Core) mustPause() bool { return slices.ContainsFunc(c.lag.behind, c.pau
 
 func (c *Core) pausesFor(p laggingPeer) bool {
 	excused, lasted := c.now < c.lag.excusedUntil, c.now-p.since
+	if p.id != c.leader || p.eager {
+		excused = excused || c.lag.credit == 0
+	}
 	switch {
 	case c.now >= p.until:
 		return false
 	case p.id == c.leader:
 		return !excused || lasted >= uint64(c.cfg.ElectionTicks)
 	}
-	return !excused && lasted < uint64(c.cfg.ElectionTicks/2) && c.lag.credit > 0
+	return !excused && !p.ignored && lasted < uint64(10*c.cfg.ElectionTicks)
 }
 
 // excuseLag ignores notices while this member keeps a long backlog on purpose: for slow commits, stalls or other members'
@@ -126,6 +138,19 @@ func (c *Core) excuseLag() {
 
 func (c *Config) ticksIn(d time.Duration) uint64 { return uint64(d.Microseconds() / c.TickMicros) }
 
+// limitPause ends a long pause for followers. Other members' writes may keep the apply actor busy, so that the credit lasts.
+func (c *Core) limitPause() {
+	l := &c.lag
+	if !l.paused {
+		l.pauseTicks = 0
+		return
+	}
+	l.pauseTicks++
+	for i := range l.behind {
+		l.behind[i].ignored = l.behind[i].ignored || l.pauseTicks >= c.cfg.ElectionTicks/2
+	}
+}
+
 // tickLag ends the peers' notices, and sends this member's notice. A member sends no notice for a backlog that its own
 // clients have caused: its own window limits that backlog, and the peers' clients would wait for nothing.
 func (c *Core) tickLag(out *Output) {
@@ -137,6 +162,7 @@ func (c *Core) tickLag(out *Output) {
 		l.credit = max(l.credit-idleCost, 0)
 	}
 	c.excuseLag()
+	c.limitPause()
 	l.paused = c.mustPause()
 	if l.paused && c.turns.count > 0 {
 		l.heldTicks++
@@ -144,7 +170,7 @@ func (c *Core) tickLag(out *Output) {
 	}
 	if c.now >= c.lagsFrom() && !c.turns.costWindow.MostlyOwn() {
 		for _, peer := range l.peers {
-			c.sendFrame(peer, appendForward(c.origin.Incarnation, c.origin.Boot, nil), out)
+			c.sendFrame(peer, appendForward(c.origin.Incarnation, noticeBoot, nil), out)
 		}
 	}
 }

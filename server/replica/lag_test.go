@@ -78,6 +78,7 @@ func TestWhichNoticesPause(t *testing.T) {
 	const ticks = 150
 	for name, tt := range map[string]struct {
 		fromLeader  bool
+		eager       bool
 		busyBefore  int  // the ticks for which the member has been busy
 		backlog     bool // the member's apply actor has old entries
 		longCommand bool // of another member
@@ -89,6 +90,7 @@ func TestWhichNoticesPause(t *testing.T) {
 		"a follower that stays behind is ignored":      {busyBefore: 1000, backlog: true, least: 48, most: 51},
 		"a shared backlog excuses a follower":          {busyBefore: 1000, backlog: true, longCommand: true},
 		"a light load waits for the leader":            {fromLeader: true, least: ticks, most: ticks},
+		"a light load waits late for release 0.7":      {fromLeader: true, eager: true, least: 49, most: 51},
 		"an old long command excuses nobody":           {fromLeader: true, longCommand: true, least: ticks, most: ticks},
 		"a shared backlog excuses the leader at first": {fromLeader: true, backlog: true, longCommand: true, least: 49, most: 51},
 	} {
@@ -114,11 +116,13 @@ func TestWhichNoticesPause(t *testing.T) {
 		if tt.longCommand {
 			core.turns.costWindow.Observe(core.windowTime(), true, false)
 			core.turns.costWindow.Observe(core.windowTime()+time.Second, true, false)
-			core.turns.costWindow.Applied(window.Report{All: time.Second, Longest: time.Second})
+			for range 2 {
+				core.turns.costWindow.Applied(window.Report{All: time.Second, Longest: time.Second})
+			}
 		}
 		paused := 0
 		for range ticks {
-			core.noteLag(from)
+			core.noteLag(from, tt.eager)
 			tick()
 			if core.lag.paused {
 				paused++
@@ -144,6 +148,26 @@ func TestOwnBacklogSendsNoNotice(t *testing.T) {
 		if sent := len(out.Frames) > 0; sent != (own == 0) {
 			t.Errorf("after %v of own work: %d notices", own, len(out.Frames))
 		}
+	}
+}
+
+// A saturated member gives a ninth of its time to a follower, but not for ever.
+func TestLastingLagIsIgnored(t *testing.T) {
+	core := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTicks = 100 }).leader().r.Core
+	var paused [3]int // in each period of five election timeouts
+	for tick := range 1500 {
+		core.applyCredit = core.cfg.ApplyBytesMax
+		if core.lag.paused {
+			paused[tick/500]++
+		} else {
+			core.applyCredit--
+		}
+		core.noteLag(core.cfg.Member%3+1, false)
+		core.now++
+		core.tickLag(new(Output))
+	}
+	if paused[1] < 50 || paused[2] > 1 {
+		t.Errorf("the member has paused for %v ticks", paused)
 	}
 }
 

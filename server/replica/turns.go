@@ -84,6 +84,7 @@ func (c *Core) awaitTurn(r *Request) {
 	case t.count == 0 && t.main.cost.get() == 0 && !c.lag.paused:
 		// One command is always admitted, so an estimate would only delay this command.
 		c.admit(r, &t.main, t.costMax()/2)
+		t.bytesWindow.BeginBurst(c.windowTime())
 	default:
 		f.waiting, f.bytes = append(f.waiting, r), f.bytes+requestBytes(r)
 		t.count, t.bytes = t.count+1, t.bytes+requestBytes(r)
@@ -264,7 +265,9 @@ func (c *Core) tickTurns() {
 	t := &c.turns
 	patience, unapplied := c.readRetryTicks(), c.lag.unapplied
 	upToDate := len(unapplied) == 0 || c.now-unapplied[0].tick <= patience/4
-	if t.count > 0 && t.main.cost.get() > 0 && c.leader != 0 && len(c.writes.own) == 0 && upToDate && c.now-t.movedAt >= patience {
+	blocked := t.count > 0 && t.main.cost.get() > 0 && c.now-t.movedAt >= patience
+	inLog := t.main.bytes.get() > 0 && c.commits.ownAppended() // the writes wait for a slow sync
+	if blocked && c.leader != 0 && len(c.writes.own) == 0 && upToDate && !inLog {
 		t.forgetInFlight()
 	}
 	// A write that is admitted just before its deadline times out anyway. If its whole flow did that, the flow would

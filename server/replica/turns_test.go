@@ -131,21 +131,21 @@ func TestEstimatesAreCorrected(t *testing.T) {
 }
 
 // A repeated command needs no estimate from the apply actor. Other commands do, and so does a repetition after a break
-// or after the range has shrunk.
+// or after an election timeout of repetitions.
 func TestRepeatedCommandKeepsItsEstimate(t *testing.T) {
 	other := guard().(*mvcc.TxnRequest)
 	other.Compare[0].End = []byte("q")
 	for name, tt := range map[string]struct {
-		next  state.Body
-		ticks int
-		empty bool
-		want  bool
+		next   state.Body
+		ticks  int
+		repeat bool
+		want   bool
 	}{
 		"repeated":      {next: guard(), want: true},
 		"another range": {next: other},
 		"a delete":      {next: &mvcc.DeleteRangeRequest{Key: []byte("p/"), End: []byte("p0")}},
 		"after a break": {next: guard(), ticks: 2},
-		"shrunk":        {next: guard(), ticks: 2, empty: true},
+		"for long":      {next: guard(), ticks: 2, repeat: true},
 	} {
 		c := newCluster(t, 1, nil)
 		l, flow := c.leader(), new(Flow)
@@ -153,11 +153,8 @@ func TestRepeatedCommandKeepsItsEstimate(t *testing.T) {
 		var o outcomes
 		o.send(l, "first", flow, 3, guard())
 		c.tick(1)
-		if tt.empty {
-			l.ask(write(&mvcc.DeleteRangeRequest{Key: []byte("p/"), End: []byte("p0")}))
-		}
 		for range tt.ticks * l.r.Core.cfg.ElectionTicks {
-			if tt.empty {
+			if tt.repeat {
 				o.send(l, "again", flow, 1, guard())
 			}
 			c.tick(1)
@@ -203,7 +200,7 @@ func TestLostWritesLeaveTheWindow(t *testing.T) {
 	f := c.follower()
 	c.dropForwarded()
 	var o outcomes
-	o.send(f, "lost", new(Flow), 2, putOf(1<<20))
+	o.send(f, "lost", new(Flow), 1, putOf(2<<20))
 	c.settle()
 	c.deliver = nil
 	o.send(f, "later", new(Flow), 10, putOf(1<<20))

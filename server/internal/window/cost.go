@@ -18,8 +18,9 @@ type Cost struct {
 	slack time.Duration // a cost
 	// gap is the time for which the window has held writes since the apply actor became idle. longestGap decays.
 	gap, longestGap time.Duration
-	// longest and ownLongest are decaying maximums of a command's cost, of all members and of this member.
-	longest, ownLongest time.Duration
+	// The rest are decaying maximums of a command's cost. repeated counts a command only up to the length of an earlier
+	// command, so a single large delete doesn't enlarge the window.
+	longest, repeated, ownLongest time.Duration
 }
 
 // Report describes the commands that the apply actor has applied since its last report. All fields are costs.
@@ -53,7 +54,8 @@ func (w *Cost) Observe(now time.Duration, applying, held bool) {
 	if w.applying {
 		w.busy += elapsed
 	} else {
-		w.longest = max(w.longest-times(elapsed, w.speed()), 0)
+		w.repeated = max(w.repeated-times(elapsed, w.speed()), 0)
+		w.longest = max(w.longest-times(elapsed, w.speed()/2), 0)
 		if w.held {
 			w.gap += elapsed
 		}
@@ -73,11 +75,14 @@ func (w *Cost) EndGap(roundTrip time.Duration) {
 }
 
 // currentSlack includes the gap in progress, as far as earlier gaps and the usual latency make such a gap likely to
-// recur. A single stall, such as an election, therefore leaves no backlog.
+// recur. A single stall therefore leaves no backlog.
 func (w *Cost) currentSlack(roundTrip time.Duration) time.Duration {
 	expected := min(w.gap, w.longestGap+2*roundTrip)
 	return min(w.slack+times(expected, w.speed()), times(slackMax, w.speed()))
 }
+
+// ForgetGap is called when the leader changes. The elections of a rolling restart say nothing about later commits.
+func (w *Cost) ForgetGap() { w.gap = 0 }
 
 // Paused records that the member has waited for a peer's backlog, to which the slack has contributed.
 func (w *Cost) Paused(d time.Duration) { w.slack = max(w.slack-times(d, w.speed()), 0) }
@@ -89,7 +94,8 @@ func (w *Cost) Applied(r Report) {
 	w.recent.all = times(w.recent.all, kept) + r.All
 	w.recent.own = times(w.recent.own, kept) + r.Own
 	w.busy = 0
-	w.longest = max(w.longest-r.All/2, r.Longest)
+	w.repeated = max(w.repeated-r.All/2, min(r.Longest, w.longest))
+	w.longest = max(w.longest-r.All/8, r.Longest)
 	w.ownLongest = max(w.ownLongest-r.All/8, r.OwnLongest)
 }
 
@@ -100,7 +106,9 @@ func (w *Cost) Size(roundTrip time.Duration) time.Duration {
 
 // beside returns the room for the writes that arrive during another member's long command. A write can wait for two such
 // commands: the running command, and the next command in the write's batch. Members with equally long commands get no room.
-func (w *Cost) beside() time.Duration { return max(w.longest-w.ownLongest, 0) * 3 / 2 }
+func (w *Cost) beside() time.Duration {
+	return min(max(w.repeated-w.ownLongest, 0)*3/2, times(slackMax, w.speed()))
+}
 
 // Surplus returns the apply time of the work that the window holds beyond a short queue.
 func (w *Cost) Surplus() time.Duration {

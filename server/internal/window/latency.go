@@ -85,7 +85,7 @@ func (l *latency) measureBase(took time.Duration, quiet bool) {
 	}
 }
 
-// stalled records a stall. A single stall, such as an election, doesn't enlarge the window.
+// stalled records a stall. A single stall doesn't enlarge the window.
 func (l *latency) stalled(now, took time.Duration) {
 	if now < l.forgotten {
 		repeated := min(took, l.previous)

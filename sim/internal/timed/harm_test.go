@@ -44,6 +44,14 @@ func TestKnownLoads(t *testing.T) {
 			members: 1, slowness: 1, phases: near(diskKind{fast: ms, slow: 300 * ms, slowIn: 4, slowOf: 10}),
 			clients: []load{{command: command{bytes: 30_000}, rate: 100, burst: 1}},
 		},
+		"syncs of more than half an election timeout": {
+			members: 1, slowness: 1, phases: near(diskKind{fast: 600 * ms}),
+			clients: []load{{command: command{bytes: 30_000}, rate: 100, burst: 1}},
+		},
+		"long sorts at the leader": {
+			members: 3, slowness: 12, phases: near(diskKind{fast: ms}),
+			clients: []load{{command: command{comparisons: 50, sorts: true}, callers: 1}, {member: 2, command: command{bytes: 50_000}, rate: 50, burst: 1}},
+		},
 		"long transactions at another member": {
 			members: 3, slowness: 12, phases: near(diskKind{fast: ms}),
 			clients: []load{{command: command{comparisons: 50}, callers: 1}, {member: 2, command: command{bytes: 50_000}, rate: 50, burst: 1}},
