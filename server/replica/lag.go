@@ -15,9 +15,8 @@ import (
 // their main lanes (see turns). The notice is a forward frame without requests, which older releases ignore.
 //
 // A slow minority must not slow the cluster much. A peer pauses for a follower only if the peer would still be busy for
-// eight ninths of the time, so a moderate load never pauses. The peer ignores the follower after a pause of half an
-// election timeout, or a lag of ten election timeouts. The leader has no such limits, because its apply actor serves
-// all renewals.
+// eight ninths of the time, so a moderate load never pauses. The peer ignores a follower that has lagged for thirty
+// election timeouts without a break. The leader has no such limits, because its apply actor serves all renewals.
 type lag struct {
 	unapplied  []committedEntries // oldest first
 	peers      []raft.NodeID      // empty on a learner
@@ -44,8 +43,6 @@ type laggingPeer struct {
 	until uint64 // the tick at which the peer's last notice ends
 	// eager is set for release 0.7, which also reports the backlog behind its own clients' long commands.
 	eager bool
-	// ignored is set, until the notices end, once a pause has lasted for half an election timeout.
-	ignored bool
 }
 
 const (
@@ -115,7 +112,7 @@ func (c *Core) mustPause() bool { return slices.ContainsFunc(c.lag.behind, c.pau
 func (c *Core) pausesFor(p laggingPeer) bool {
 	excused, lasted := c.now < c.lag.excusedUntil, c.now-p.since
 	if p.id != c.leader || p.eager {
-		excused = excused || c.lag.credit == 0
+		excused = excused || c.lag.credit < idleCost
 	}
 	switch {
 	case c.now >= p.until:
@@ -123,7 +120,7 @@ func (c *Core) pausesFor(p laggingPeer) bool {
 	case p.id == c.leader:
 		return !excused || lasted >= uint64(c.cfg.ElectionTicks)
 	}
-	return !excused && !p.ignored && lasted < uint64(10*c.cfg.ElectionTicks)
+	return !excused && lasted < uint64(30*c.cfg.ElectionTicks)
 }
 
 // excuseLag ignores notices while this member keeps a long backlog on purpose: for slow commits, stalls or other members'
@@ -138,16 +135,21 @@ func (c *Core) excuseLag() {
 
 func (c *Config) ticksIn(d time.Duration) uint64 { return uint64(d.Microseconds() / c.TickMicros) }
 
-// limitPause ends a long pause for followers. Other members' writes may keep the apply actor busy, so that the credit lasts.
-func (c *Core) limitPause() {
+// earnCredit accounts for one tick. Other members' writes may keep the apply actor busy during a pause, so a pause of
+// half an election timeout also ends the credit, for four times that long.
+func (c *Core) earnCredit() {
 	l := &c.lag
+	l.pauseTicks++
 	if !l.paused {
 		l.pauseTicks = 0
-		return
 	}
-	l.pauseTicks++
-	for i := range l.behind {
-		l.behind[i].ignored = l.behind[i].ignored || l.pauseTicks >= c.cfg.ElectionTicks/2
+	switch {
+	case l.pauseTicks == c.cfg.ElectionTicks/2:
+		l.credit = -2 * c.cfg.ElectionTicks
+	case l.credit < 0 || c.applying() || len(c.turns.ready) > 0 && !l.paused:
+		l.credit = min(l.credit+1, idleCost*c.cfg.ElectionTicks/4)
+	default:
+		l.credit = max(l.credit-idleCost, 0)
 	}
 }
 
@@ -156,13 +158,8 @@ func (c *Core) limitPause() {
 func (c *Core) tickLag(out *Output) {
 	l := &c.lag
 	l.behind = slices.DeleteFunc(l.behind, func(p laggingPeer) bool { return c.now > p.until })
-	if c.applying() || len(c.turns.ready) > 0 && !l.paused {
-		l.credit = min(l.credit+1, idleCost*c.cfg.ElectionTicks/4)
-	} else {
-		l.credit = max(l.credit-idleCost, 0)
-	}
+	c.earnCredit()
 	c.excuseLag()
-	c.limitPause()
 	l.paused = c.mustPause()
 	if l.paused && c.turns.count > 0 {
 		l.heldTicks++

@@ -87,7 +87,7 @@ func TestWhichNoticesPause(t *testing.T) {
 		"a light load ignores a follower":              {},
 		"a short burst pauses briefly":                 {busyBefore: 40, least: 3, most: 6},
 		"a saturated member pauses for a while":        {busyBefore: 1000, least: 23, most: 26},
-		"a follower that stays behind is ignored":      {busyBefore: 1000, backlog: true, least: 48, most: 51},
+		"a long pause ends":                            {busyBefore: 1000, backlog: true, least: 48, most: 51},
 		"a shared backlog excuses a follower":          {busyBefore: 1000, backlog: true, longCommand: true},
 		"a light load waits for the leader":            {fromLeader: true, least: ticks, most: ticks},
 		"a light load waits late for release 0.7":      {fromLeader: true, eager: true, least: 49, most: 51},
@@ -154,11 +154,11 @@ func TestOwnBacklogSendsNoNotice(t *testing.T) {
 // A saturated member gives a ninth of its time to a follower, but not for ever.
 func TestLastingLagIsIgnored(t *testing.T) {
 	core := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTicks = 100 }).leader().r.Core
-	var paused [3]int // in each period of five election timeouts
-	for tick := range 1500 {
+	var paused [3]int // in each period of fifteen election timeouts
+	for tick := range 4500 {
 		core.applyCredit = core.cfg.ApplyBytesMax
 		if core.lag.paused {
-			paused[tick/500]++
+			paused[tick/1500]++
 		} else {
 			core.applyCredit--
 		}
@@ -166,7 +166,7 @@ func TestLastingLagIsIgnored(t *testing.T) {
 		core.now++
 		core.tickLag(new(Output))
 	}
-	if paused[1] < 50 || paused[2] > 1 {
+	if paused[1] < 150 || paused[2] > 1 {
 		t.Errorf("the member has paused for %v ticks", paused)
 	}
 }

@@ -60,5 +60,6 @@ func TestElectionsLeaveNoQueue(t *testing.T) {
 		r.After(2*time.Second, leader.Connect)
 		r.Run(8 * time.Second)
 	}
+	r.Run(5 * time.Second) // the former leader catches up in a ninth of the time
 	r.expectShortQueue(200 * ms)
 }
