@@ -28,7 +28,7 @@ const (
 var (
 	seed     = flag.Uint64("seed", mainSeed, "the seed of the sample; any other seed draws only new guards")
 	guards   = flag.Int("guards", 100, "the number of guards in the sample")
-	seeds    = flag.Int("seeds", 100, "the number of seeds of each mode that are simulated besides the corpus")
+	seeds    = flag.Int("seeds", 400, "the number of seeds of each mode that are simulated besides the corpus")
 	budget   = flag.Duration("budget", 2*time.Second, "the CPU time for one mutant in the simulators, and in each package's tests")
 	only     = flag.String("only", "", "judge only the mutants whose line in -list contains one of these comma-separated texts, and write no report")
 	list     = flag.Bool("list", false, "only list the sample")
