@@ -19,7 +19,8 @@ func divergedError(cfg *Config, at raft.Index) error {
 }
 
 // verdict records that this member is outvoted. From then on, the member's state must not reach a client or a peer,
-// however long the disk delays the exit. The actors share the verdict, so that it overtakes the apply actor's queue.
+// however long the disk delays the exit. The exception is a leader's responses to forwarded requests, until the leader has
+// handed over. The actors share the verdict, so that it overtakes the apply actor's queue.
 type verdict struct{ outvoted atomic.Bool }
 
 // screen returns the reply that a client may get. A write with a withheld result has taken effect, so its error

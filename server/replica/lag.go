@@ -12,7 +12,7 @@ import (
 // is only a little slower would fall further and further behind, and its clients would wait for that backlog.
 //
 // A voter whose committed entries wait for the apply actor therefore tells its peers at every tick, and the peers pause
-// their main lanes (see turns). The notice is a forward frame without requests, which older releases ignore.
+// their main lanes (see turns). The notice is a forward frame without requests, which releases before 0.7 ignore.
 //
 // A slow minority must not slow the cluster much. A peer pauses for a follower only if the peer would still be busy for
 // eight ninths of the time, so a moderate load never pauses. The peer ignores a follower that has lagged for thirty
@@ -26,7 +26,7 @@ type lag struct {
 	// excusedUntil is the tick until which this member ignores notices.
 	excusedUntil uint64
 	// credit grows by 1 for each tick in which this member has work, and falls by idleCost for each other tick. Its
-	// maximum allows a pause of a quarter of an election timeout.
+	// maximum allows an idle time of a quarter of an election timeout. A negative credit is repaid at every tick.
 	credit    int
 	heldTicks uint64 // the ticks at which writes have waited during a pause
 }
@@ -120,16 +120,25 @@ func (c *Core) pausesFor(p laggingPeer) bool {
 	case p.id == c.leader:
 		return !excused || lasted >= uint64(c.cfg.ElectionTicks)
 	}
+	if c.longPipeline() { // refilling the pipeline after each pause would cost too much
+		return !excused && lasted < uint64(c.cfg.ElectionTicks/2)
+	}
 	return !excused && lasted < uint64(30*c.cfg.ElectionTicks)
 }
 
-// excuseLag ignores notices while this member keeps a long backlog on purpose: for slow commits, stalls or other members'
-// long commands. The peers have the same backlog, and their last notices arrive a little later.
+// longPipeline reports whether this member keeps much work in flight on purpose: for slow commits, stalls or other
+// members' long commands.
+func (c *Core) longPipeline() bool {
+	return c.turns.costWindow.Surplus()+2*c.turns.bytesWindow.Base() > lagMin
+}
+
+// excuseLag ignores notices while this member has the backlog of a long pipeline.
+// The peers have the same backlog, and their last notices arrive a little later.
 func (c *Core) excuseLag() {
-	l, base := &c.lag, c.turns.bytesWindow.Base()
+	l := &c.lag
 	backlog := len(l.unapplied) > 0 && c.now-l.unapplied[0].tick >= c.cfg.ticksIn(lagMin)
-	if backlog && c.turns.costWindow.Surplus()+2*base > lagMin {
-		l.excusedUntil = c.now + c.cfg.ticksIn(base) + 2*noticeTicks
+	if backlog && c.longPipeline() {
+		l.excusedUntil = c.now + c.cfg.ticksIn(c.turns.bytesWindow.Base()) + 2*noticeTicks
 	}
 }
 
@@ -144,7 +153,7 @@ func (c *Core) earnCredit() {
 		l.pauseTicks = 0
 	}
 	switch {
-	case l.pauseTicks == c.cfg.ElectionTicks/2:
+	case l.pauseTicks >= c.cfg.ElectionTicks/2:
 		l.credit = -2 * c.cfg.ElectionTicks
 	case l.credit < 0 || c.applying() || len(c.turns.ready) > 0 && !l.paused:
 		l.credit = min(l.credit+1, idleCost*c.cfg.ElectionTicks/4)

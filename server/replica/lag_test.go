@@ -181,3 +181,21 @@ func TestUnappliedIsBounded(t *testing.T) {
 		}
 	}
 }
+
+// A follower's notices must not continue a long pause for the leader.
+func TestLongPauseForLeaderEarnsNoCredit(t *testing.T) {
+	core := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTicks = 100 }).follower().r.Core
+	core.applyCredit--
+	follower := 6 - core.cfg.Member - core.leader
+	for tick := range 400 {
+		if tick < 300 {
+			core.noteLag(core.leader, false)
+		}
+		core.noteLag(follower, false)
+		core.now++
+		core.tickLag(new(Output))
+	}
+	if core.lag.paused {
+		t.Errorf("the pause has lasted for %d ticks", core.lag.pauseTicks)
+	}
+}

@@ -64,8 +64,8 @@ func (w *Bytes) Admitted(now time.Duration, bytes int64) {
 // Held records that a write has had to wait, for either window.
 func (w *Bytes) Held() { w.held = true }
 
-// Written records the duration of a WAL write.
-func (w *Bytes) Written(took time.Duration) { w.latency.write = took }
+// Written records the duration and size of a WAL write.
+func (w *Bytes) Written(took time.Duration, bytes int64) { w.latency.written(took, bytes) }
 
 // Lost records that bytes have left the window without a commit. The sample may be among those bytes.
 func (w *Bytes) Lost(bytes int64) {

@@ -8,6 +8,8 @@ type latency struct {
 	last time.Duration // of the last sample
 	// write is the duration of the last WAL write, and sync is that duration when the base was last measured.
 	write, sync time.Duration
+	// slowWrite is the longest WAL write since the last sample whose bytes can't explain its duration.
+	slowWrite time.Duration
 	// rate is the mean of the last few samples' rates, in bytes per second of all members. A long sample counts no more
 	// than a short sample, so stalls hardly lower the mean.
 	rate float64
@@ -32,6 +34,8 @@ const (
 	quietRun   = 4
 	// A sample has stalled if its rate is at most 1/stallRatio of the mean.
 	stallRatio = 4
+	// slowWriteRate is below the bandwidth of any disk, in bytes per second.
+	slowWriteRate = 4 << 20
 	// stallMin keeps the scheduling of a busy machine from counting.
 	stallMin = 25 * time.Millisecond
 	// stallHold is the number of its own lengths for which a stall counts.
@@ -51,12 +55,18 @@ func (l *latency) measure(now, took time.Duration, bytes, own int64) {
 	if now >= l.expires {
 		l.stall = 0
 	}
-	expected := l.rate
-	if 3*l.write >= took { // the member's own disk explains the time, so the links aren't to blame
-		expected = max(expected, quietRate)
-	}
-	if rate*stallRatio <= expected && took >= stallMin+2*l.base {
+	// Other members' bytes can hide a stall from the rate. The member's own disk is then the evidence.
+	long := stallMin + 2*l.base
+	if took >= long && (rate*stallRatio <= l.rate || l.slowWrite >= max(long, took/3)) {
 		l.stalled(now, took)
+	}
+	l.slowWrite = 0
+}
+
+func (l *latency) written(took time.Duration, bytes int64) {
+	l.write = took
+	if float64(bytes) <= slowWriteRate*took.Seconds() {
+		l.slowWrite = max(l.slowWrite, took)
 	}
 }
 

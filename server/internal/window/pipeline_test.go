@@ -111,7 +111,7 @@ func (p *pipeline) persist() {
 
 func (p *pipeline) commit() {
 	if p.settings["remote"] == 0 {
-		p.bytes.Written(p.now - p.writeBegan)
+		p.bytes.Written(p.now-p.writeBegan, bytesOf(p.writing))
 	}
 	bytes := bytesOf(p.writing)
 	p.bytes.Committed(p.now, bytes, bytes)
