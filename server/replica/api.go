@@ -512,6 +512,7 @@ type Request struct {
 	forwarded   bool   // this member has forwarded the request to the leader
 	duplicated  bool   // the request was resent while an earlier copy could still take effect
 	resentAt    uint64 // 1 + the tick of the last resend; 0 if never resent
+	lastResend  uint64 // the Number of the last retryEvent that a resendEvent has caused for this request
 	term        raft.Term
 	turn        turn
 	unrevoked   bool // a confirmed KeepAlive whose lease no unapplied entry revokes

@@ -32,6 +32,7 @@ type Apply struct {
 	readUntil uint64
 
 	pending     pending
+	lastRetry   uint64       // the Number of the last retryEvent sent
 	ready       []readyEvent // confirmed reads, in order, waiting for their index to be applied
 	lessor      lessor
 	stalls      stalls
@@ -91,12 +92,7 @@ func (a *Apply) Step(ev Event, out *Output) {
 	case refusedEvent:
 		a.refused(ev, out)
 	case resendEvent:
-		for seq := a.pending.low; seq < a.pending.high; seq++ {
-			if r := a.pending.peek(seq); r != nil && r.forwarded {
-				r.duplicated = true
-				a.sendAgain(seq, false, out)
-			}
-		}
+		a.resend(ev, out)
 	case readyEvent:
 		for _, r := range ev.Requests {
 			r.deadline = a.fromCore(r.deadline, ev.Now)
@@ -350,6 +346,19 @@ func (a *Apply) refused(ev refusedEvent, out *Output) {
 	a.sendAgain(ev.Seq, ev.Later, out)
 }
 
+// resend resends the forwarded requests. It skips a request whose previous resend had not reached the core when the
+// core sent ev, because that resend already goes to the new leader or connection. A burst of reconnections therefore
+// queues each request once.
+func (a *Apply) resend(ev resendEvent, out *Output) {
+	for seq := a.pending.low; seq < a.pending.high; seq++ {
+		if r := a.pending.peek(seq); r != nil && r.forwarded && r.lastResend <= ev.LastRetry {
+			r.duplicated = true
+			a.sendAgain(seq, false, out)
+			r.lastResend = a.lastRetry
+		}
+	}
+}
+
 // sendAgain asks the core to send the pending request with sequence number seq to the leader again. The core waits
 // for the next tick if the later flag is set, or if the request was already resent in this tick. Resending is safe:
 // if the command reaches the log twice, the state machine executes only the first occurrence.
@@ -359,7 +368,8 @@ func (a *Apply) sendAgain(seq uint64, later bool, out *Output) {
 	if r := a.pending.peek(seq); r != nil && r.Kind != Reconfigure {
 		again := &Request{Kind: r.Kind, Body: r.Body, Caller: r.Caller, id: r.id, term: r.term, duplicated: r.duplicated}
 		left := max(r.deadline, a.now) - a.now
-		out.Events = append(out.Events, retryEvent{Request: again, Left: left, Later: later || r.resentAt == a.now+1})
+		a.lastRetry++
+		out.Events = append(out.Events, retryEvent{Number: a.lastRetry, Request: again, Left: left, Later: later || r.resentAt == a.now+1})
 		r.resentAt = a.now + 1
 	}
 }

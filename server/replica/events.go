@@ -111,10 +111,13 @@ type (
 	}
 	// resendEvent (core → apply) asks to resend the forwarded writes and membership changes, which may have been
 	// lost with the previous leader or with a connection.
-	resendEvent struct{}
+	resendEvent struct {
+		LastRetry uint64 // the Number of the last retryEvent that the core has received
+	}
 	// retryEvent (apply → core) asks to send a pending request to the leader again. Request is a copy whose Done is
 	// nil, because the apply actor keeps the original and replies to the client.
 	retryEvent struct {
+		Number  uint64   // counts these events, from 1
 		Request *Request // its deadline is not set
 		Left    uint64   // ticks until its deadline
 		Later   bool     // resend at the next tick

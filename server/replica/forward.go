@@ -45,7 +45,7 @@ func (c *Core) forward(own []*Request, out *Output) {
 func (c *Core) resendForwarded(leader raft.NodeID, out *Output) {
 	c.reads.waiting = append(c.reads.waiting, c.leaseRequests.takeAll()...)
 	if leader != 0 && c.pendingFrom <= c.origin.Seq {
-		out.Events = append(out.Events, resendEvent{})
+		out.Events = append(out.Events, resendEvent{LastRetry: c.writes.lastRetry})
 	}
 }
 

@@ -95,3 +95,34 @@ func TestChangeIsNotResentToFirstRelease(t *testing.T) {
 		t.Errorf("reply %+v, want a timeout", *reply)
 	}
 }
+
+// A follower that resumes after a pause finds many reports of new connections. Each request is queued for resending
+// once, and is resent again if the connection breaks after that resend.
+func TestResendsAreBounded(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	l, f := c.leader(), c.follower()
+	c.holdForwards()
+	var replies [4]**Reply
+	for i := range replies {
+		replies[i] = f.begin(write(&mvcc.PutRequest{Key: []byte("k")}))
+	}
+	resume := f.stall(ToCore)
+	var out Output
+	for range 50 {
+		f.r.Core.Step(PeerConnectedEvent{Peer: l.id}, &out)
+	}
+	f.queue = append(f.queue, out.Events...)
+	c.settle()
+	if q := QueuedIn(f.held); q.Refused != len(replies) {
+		t.Errorf("%d resends of %d requests are queued", q.Refused, len(replies))
+	}
+	resume()
+	c.tick(2) // the network loses these resends too
+	f.reconnect(PeerConnectedEvent{Peer: l.id})
+	c.tick(2)
+	for i, r := range replies {
+		if *r == nil || (*r).Err != nil {
+			t.Errorf("request %d: %+v", i, *r)
+		}
+	}
+}

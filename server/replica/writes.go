@@ -16,6 +16,8 @@ type writeQueue struct {
 	// refusedSeq holds the sequence numbers of local requests that the leader has refused, so that the apply actor is
 	// told only once (see passOnRefusal). A number is removed when its request is retried or completed.
 	refusedSeq map[uint64]bool
+	// lastRetry is the Number of the last retryEvent received.
+	lastRetry uint64
 	// foreign holds the commands that followers have forwarded. They already have request IDs.
 	foreign      []state.Encoded
 	foreignBytes int
@@ -236,6 +238,7 @@ func (c *Core) entries(commands []state.Encoded) [][]byte {
 
 // retry queues a request for resending, either immediately or at the next tick.
 func (w *writeQueue) retry(ev retryEvent, now uint64) {
+	w.lastRetry = ev.Number
 	delete(w.refusedSeq, ev.Request.id.Seq)
 	ev.Request.deadline = now + ev.Left
 	if ev.Later {
