@@ -50,6 +50,7 @@ func doRestore(w *World, a *Action) bool {
 	old := n.damage.oldCopy
 	old.fs = old.fs.Crash(w.diskDraw.Rand, disk.CrashOptions{})
 	n.replaceDisk(old, a.For)
+	n.checker.notePowerLoss() // the copy has lost its page cache
 	n.damage.oldDisk, n.damage.oldCopy, w.restored = &oldDisk{aloneAt: old.aloneAt}, nil, true
 	w.count.add("disks exchanged for an older copy")
 	return true

@@ -96,6 +96,21 @@ func TestSyncNoneCountsLostWrites(t *testing.T) {
 	}
 }
 
+// A disk is copied with entries in its page cache, and reverting to the copy loses some of those entries.
+func TestSyncNoneRevertedDisk(t *testing.T) {
+	var lost int64
+	for seed := 1; seed <= 8; seed++ {
+		r := runText(t, "seed %d\nclosing off\nset Replica.Sync none\n"+fivePuts+"expect caught-up 3\nclone 3\nrestore 3 for 10ms\nwait 1s", seed)
+		if r.Failure != nil {
+			t.Errorf("seed %d: %v", seed, r.Failure)
+		}
+		lost += r.Count[countEntriesLost]
+	}
+	if lost == 0 {
+		t.Error("no reverted disk lost an entry")
+	}
+}
+
 func TestSyncNoneScenarios(t *testing.T) {
 	const blackout, open = "crash 1\ncrash 2\ncrash 3\nstart 1\nstart 2\nstart 3\n", "before this expectation was met"
 	for _, c := range []struct {
