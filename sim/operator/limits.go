@@ -63,8 +63,25 @@ func firstContact(p, q *process) time.Duration {
 func (w *world) witnessOf(p *process, lost *entry, at time.Duration) *process {
 	return w.witness(p, p.volume.last, at, func(q *process, row raft.Member) bool {
 		c := q.volume
-		return c.Member == uint64(row.ID) && c.known.lineage == lost.lineage && c.known.includes(lost)
+		return c.Member == uint64(row.ID) && c.known.lineage == lost.lineage && c.known.includes(lost) && !strangers(p.volume, c)
 	})
+}
+
+// strangers reports whether nothing shows that an old disk and a newer disk have a common past: their last common entry
+// precedes the lineage ID and records the old disk, and every disk that the entry records has since been replaced.
+func strangers(old, newer *volume) bool {
+	common := old.last
+	for common != nil && !newer.last.includes(common) {
+		common = common.parent
+	}
+	if common == nil || common.config == nil || common.config.Lineage.ID != 0 {
+		return false
+	}
+	recorded := func(e *entry, disk raft.Incarnation) bool {
+		return disk != 0 && slices.ContainsFunc(e.config.Members, func(m raft.Member) bool { return m.Incarnation == disk })
+	}
+	kept := func(m raft.Member) bool { return recorded(newer.last, m.Incarnation) }
+	return recorded(common, old.Incarnation) && !slices.ContainsFunc(common.config.Members, kept)
 }
 
 // divergedAt returns when a leader first extended p's log although the log lacked a committed entry.

@@ -18,6 +18,10 @@ var named = []struct{ name, text string }{
 	{"late-founder", "late: stop 2; start 3; kill 1,3; wipe 3; start 2,3; write; start 1; refuses 1"},
 	// Member 1 stays reachable, and is the only member that may lead.
 	{"late-founder-witnessed", "late: stop 2; start 3; kill 1,3; wipe 3; start 3; start 2 +500ms; start 1; complete 1,2"},
+	// A documented limit: the copies precede the lineage ID and member 3's first start, and both disks were replaced since.
+	{"reverted-before-lineage", "late: start 3; wipe 2; wipe 1; revert 1,2"},
+	// Member 3 still records member 1's disk, which proves the common past.
+	{"reverted-before-lineage-witnessed", "late: start 3; wipe 2; revert 1,2; refuses 1,2"},
 	{"founder-emptied", "grown: wipe 1; refuses 1; complete 2,3; set-aside 1; complete all"},
 	{"set-aside-interrupted", "fresh: set-aside-killed 3; complete all"},
 	{"force-flag-left", "fresh: stop all; force 1; restart 1; add 2; add 3; stop all; start 1; start all; restart 1; serves all"},

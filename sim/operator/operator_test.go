@@ -41,7 +41,7 @@ func TestNamed(t *testing.T) {
 		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
 		"late-founder": {Forked: true}, "founding-overtaken": {Refounded: true}, "stranger": {Refounded: true},
 		"all-reverted": {Forked: true}, "all-reverted-together": {Forked: true}, "all-reverted-five": {Forked: true}, "all-reverted-cold": {Forked: true},
-		"conflict-cannot-dial": {Forked: true}, "reported-before-joining": {Refounded: true}, "reporter-wiped": {Refounded: true},
+		"reverted-before-lineage": {Forked: true, Undetected: true}, "conflict-cannot-dial": {Forked: true}, "reported-before-joining": {Refounded: true}, "reporter-wiped": {Refounded: true},
 		"sole-voter-beside-two": {Refounded: true}, "reporter-wiped-data-left": {Refounded: true},
 		"wiped-before-first-leader": {Refounded: true}, "wiped-after-unseen-leader": {Refounded: true}, "outvoted-by-other-history": {Refounded: true},
 		"reported-after-first-entry": {Refounded: true}, "superseded-at-transfer": {Refounded: true}, "best-disk-rejected-alone": {Refounded: true},
