@@ -49,6 +49,9 @@ func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrup
 		defer close(reaped)
 		j.reap(children)
 	}()
+	if j.terminal >= 0 {
+		j.repeatContinue(ctx, reaped)
+	}
 	select {
 	case <-reaped:
 	case <-ctx.Done():
@@ -69,6 +72,21 @@ func (j *Job) observeStops() {
 	j.Signal(syscall.SIGSTOP) // a prompt must not stop the sentinel before its exec, for which this process waits
 	j.sentinel = startSentinel(j.group, awaitCtrlC)
 	j.Signal(syscall.SIGCONT) // an earlier prompt tries again
+}
+
+// repeatContinue repeats the SIGCONT of observeStops, unless the command or ctx ends first. On Linux, a fork that is in
+// progress during both signals passes only SIGSTOP to the new process.
+func (j *Job) repeatContinue(ctx context.Context, reaped <-chan struct{}) {
+	for _, pause := range []time.Duration{20 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second} {
+		select {
+		case <-reaped:
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+			j.Signal(syscall.SIGCONT)
+		}
+	}
 }
 
 // stop returns when the command is reaped, and the group is empty or was killed.
