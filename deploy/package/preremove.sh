@@ -8,6 +8,8 @@ remove | 0) ;;
 *) exit 0 ;;
 esac
 
+# The follower stops first, and so fetches the member's last writes.
 if [ -d /run/systemd/system ]; then
-	systemctl --no-reload disable --now holdfast holdfast-archive
+	systemctl --no-reload disable --now holdfast-archive
+	systemctl --no-reload disable --now holdfast
 fi
