@@ -126,11 +126,17 @@ func (o *Output) Open() (log *slog.Logger, close func() error, err error) {
 	var writers []io.Writer
 	var pipes []*logpipe.Writer
 	var files []io.Closer
+	var watched []*watchedOutput
+	stderr := logpipe.New(os.Stderr, nil)
 	close = func() error {
 		var errs []error
 		for _, p := range pipes {
 			p.Flush()
 		}
+		for _, w := range watched {
+			w.reportRest()
+		}
+		stderr.Flush()
 		for _, f := range files {
 			errs = append(errs, f.Close())
 		}
@@ -144,6 +150,11 @@ func (o *Output) Open() (log *slog.Logger, close func() error, err error) {
 		if c, ok := w.(io.Closer); ok && isFile(output) {
 			files = append(files, c)
 		}
+		if output != "stderr" {
+			watch := &watchedOutput{out: w, name: output, report: o.newLogger(stderr, slog.LevelError)}
+			watched = append(watched, watch)
+			w = watch
+		}
 		if !o.Unbuffered {
 			pipe := logpipe.New(w, func(dropped int) {
 				log.Warn("dropped log lines because the output was blocked", "output", output, "lines", dropped)
@@ -152,13 +163,15 @@ func (o *Output) Open() (log *slog.Logger, close func() error, err error) {
 		}
 		writers = append(writers, w)
 	}
-	w := io.MultiWriter(writers...)
-	if o.console {
-		log = slog.New(newConsoleHandler(w, o.level))
-	} else {
-		log = New(w, o.level)
-	}
+	log = o.newLogger(io.MultiWriter(writers...), o.level)
 	return log, close, nil
+}
+
+func (o *Output) newLogger(w io.Writer, level slog.Level) *slog.Logger {
+	if o.console {
+		return slog.New(newConsoleHandler(w, level))
+	}
+	return New(w, level)
 }
 
 func (o *Output) openOutput(output string) (io.Writer, error) {
