@@ -106,7 +106,7 @@ func (f *memberFlags) settings(cmd *cobra.Command, args []string) (*options.Set,
 	return set, nil
 }
 
-// doctor makes the checks and prints their findings, as text at once.
+// doctor makes the checks and prints their findings, as text without waiting for the last check.
 type doctor struct {
 	flags  *conn.ClientFlags
 	config server.Config
@@ -124,9 +124,14 @@ func (d *doctor) examine(ctx context.Context) {
 	d.checkSettings()
 	d.checkDisk()
 	d.checkDiskSize()
+	later := d.withhold(func() { // checkMemory needs the member's metrics
+		d.checkCertificates()
+		d.checkCluster(ctx)
+	})
 	d.checkMemory()
-	d.checkCertificates()
-	d.checkCluster(ctx)
+	for _, f := range later {
+		d.record(f)
+	}
 	d.reportBundles()
 	d.reportDoubts()
 	d.checkWriteVolume()
@@ -138,7 +143,21 @@ func (d *doctor) add(level, about, found, do string) {
 }
 
 func (d *doctor) addCoded(level, about string, c reason.Condition, do string) {
-	f := finding{level, about, cli.Visible(c.Text), do, c.Code}
+	d.record(finding{level, about, cli.Visible(c.Text), do, c.Code})
+}
+
+// withhold returns the findings of checks, and neither keeps nor prints them.
+func (d *doctor) withhold(checks func()) []finding {
+	out, first := d.out, len(d.found)
+	d.out = &cli.Printer{W: io.Discard}
+	checks()
+	withheld := slices.Clone(d.found[first:])
+	d.out = out
+	d.found = d.found[:first]
+	return withheld
+}
+
+func (d *doctor) record(f finding) {
 	d.found = append(d.found, f)
 	if !d.out.JSON {
 		writeFinding(d.out.W, f)

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
+	"regexp"
+	"strconv"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -12,13 +15,36 @@ import (
 	"github.com/holdfast-db/holdfast/server"
 )
 
+var (
+	memoryLimitLine = regexp.MustCompile(`(?m)^holdfast_memory_limit_bytes (\S+)$`)
+	quotaLine       = regexp.MustCompile(`(?m)^etcd_server_quota_backend_bytes (\S+)$`)
+)
+
+// ownGauge returns a value from the metrics of the member whose settings are examined, or 0.
+func (d *doctor) ownGauge(line *regexp.Regexp) int64 {
+	for _, page := range d.pages {
+		m := line.FindSubmatch(page.text)
+		if m == nil || page.member != cli.Visible(d.config.Name) {
+			continue
+		}
+		if value, err := strconv.ParseFloat(string(m[1]), 64); err == nil && math.Abs(value) < math.MaxInt64 {
+			return int64(value)
+		}
+	}
+	return 0
+}
+
 // checkMemory compares the memory limit with what the quota needs.
 func (d *doctor) checkMemory() {
 	limit, err := capacity.LimitFor(d.config.MemoryLimitBytes)
-	if err != nil {
+	quota := cmp.Or(d.config.QuotaBytes, server.DefaultQuotaBytes)
+	// The member can be in another control group than this command, as under systemd's MemoryMax.
+	if running := d.ownGauge(memoryLimitLine); running > 0 && running != limit.Bytes && d.config.MemoryLimitBytes == 0 {
+		limit = capacity.Limit{Bytes: running, Source: "the running member's limit"}
+		quota = cmp.Or(d.config.QuotaBytes, d.ownGauge(quotaLine), quota)
+	} else if err != nil {
 		d.add(levelNotice, "memory", "cannot read the container's limit: "+err.Error(), "if there is a limit, set --memory-limit-bytes")
 	}
-	quota := cmp.Or(d.config.QuotaBytes, server.DefaultQuotaBytes)
 	need := capacity.Memory(quota)
 	if limit.Bytes == 0 || need == 0 {
 		return

@@ -31,3 +31,30 @@ func TestDoctorUsesTheFormulas(t *testing.T) {
 		}
 	}
 }
+
+func TestDoctorUsesRunningMembersMemoryLimit(t *testing.T) {
+	const small = "holdfast_memory_limit_bytes 5.36870912e+08\n"
+	for name, c := range map[string]struct {
+		page    metricsPage
+		setting int64
+		want    string // "": the page is ignored
+	}{
+		"own member":          {metricsPage{"n1", []byte(small)}, 0, "warning"},
+		"with a small quota":  {metricsPage{"n1", []byte(small + "etcd_server_quota_backend_bytes 1e+06\n")}, 0, "ok"},
+		"another member":      {metricsPage{"n2", []byte(small)}, 0, ""},
+		"an explicit setting": {metricsPage{"n1", []byte(small)}, 64 << 30, ""},
+		"etcd":                {metricsPage{"n1", []byte("etcd_server_quota_backend_bytes 1e+06\n")}, 0, ""},
+	} {
+		d := &doctor{out: &cli.Printer{W: io.Discard}, config: server.Config{Name: "n1", MemoryLimitBytes: c.setting}, pages: []metricsPage{c.page}}
+		d.checkMemory()
+		got := ""
+		for _, f := range d.found {
+			if strings.HasPrefix(f.Found, cli.BytesText(512<<20)+" (the running member's limit)") {
+				got = f.Level
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: %+v, want level %q for the member's limit", name, d.found, c.want)
+		}
+	}
+}

@@ -1,14 +1,18 @@
 package e2e
 
 import (
+	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
@@ -55,6 +59,24 @@ func TestDoctorAndSupport(t *testing.T) {
 	if i := strings.Index(text, "topsecret"); i >= 0 {
 		t.Errorf("the file tells a secret: %s", text[max(0, i-200):i+40])
 	}
+}
+
+// TestDoctorAsksMemberForMemoryLimit: like systemd's MemoryMax, a flag that doctor doesn't get limits only the member.
+// The member reports its limit even without a quorum.
+func TestDoctorAsksMemberForMemoryLimit(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	m := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 3}).Members[0]
+	check(t, m.Start("--memory-limit-bytes=536870912"))
+	poll.Within(t, poll.Limit, func() error {
+		cmd := exec.Command(serverBinary, "doctor", "--timeout=1s", "--", "--name="+m.Name, "--data-dir="+m.DataDir,
+			"--advertise-client-urls="+m.ClientURL, "--listen-client-urls="+m.ClientURL)
+		out, _ := cmd.CombinedOutput() // the exit code is 1
+		if !regexp.MustCompile(`(?s)warning +memory +512\S* MiB \(the running member's limit\).*member n1`).Match(out) {
+			return fmt.Errorf("no warning about the member's limit before the cluster's findings:\n%s", out)
+		}
+		return nil
+	})
 }
 
 // sendMarkedRequests sends every kind of request that has a key or a value. Some of them fail.
