@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/fsync"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
 // loadDiskProfile returns the profile of --disk-profile, or nil without that flag.
@@ -64,16 +65,12 @@ func saveAndNameProfile(cmd *cobra.Command, name, text string) error {
 
 // saveProfile writes a new file. An existing profile may hold limits that were added by hand, so it is never replaced.
 func saveProfile(name, text string) error {
-	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	err := durable.WriteNew(name, []byte(text), 0o666)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("--save-profile: %s exists; choose another file name, or remove the file", name)
 	}
 	if err != nil {
 		return fmt.Errorf("--save-profile: %w; choose a file in a writable directory", err)
-	}
-	_, err = file.WriteString(text)
-	if err = errors.Join(err, file.Close()); err != nil {
-		return fmt.Errorf("--save-profile: %w", errors.Join(err, os.Remove(name)))
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
 // reportFiles are the files in which "holdfast lab grade" writes a grade for other programs. Students read these
@@ -119,7 +120,7 @@ func writeReport(flag, name string, data []byte) error {
 func replaceFile(name string, data []byte) error {
 	old, err := os.Stat(name)
 	if isStream(name) {
-		return os.WriteFile(name, data, 0o666)
+		return durable.WriteFile(name, data, 0o666)
 	}
 	mode := os.FileMode(0o666)
 	if err == nil {
@@ -132,11 +133,16 @@ func replaceFile(name string, data []byte) error {
 	if f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode); err == nil {
 		defer os.Remove(next)
 		_, err = f.Write(data)
-		if err = errors.Join(err, f.Close()); err != nil || os.Rename(next, name) == nil {
+		err = errors.Join(err, durable.Sync(f), f.Close())
+		if err != nil {
+			return err
+		}
+		err = durable.Rename(next, name)
+		if !errors.As(err, new(*os.LinkError)) { // the rename itself has succeeded
 			return err
 		}
 	}
-	return os.WriteFile(name, data, mode)
+	return durable.WriteFile(name, data, mode)
 }
 
 // allResults has a result for each check of the lab, because a check that was not run lowers the score too.

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/lab/picture"
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
 // This file has the parts of "holdfast lab" that only the lab "store" uses.
@@ -67,7 +68,7 @@ func (d pictureDir) prepare(l *lab.Lab, checks []lab.Check) error {
 	} else if l != lab.Store {
 		return fmt.Errorf(`lab %s has no pictures; omit --pictures, and use "holdfast lab explore"`, l.Name)
 	}
-	err := os.MkdirAll(string(d), 0o777)
+	err := durable.MkdirAll(string(d), 0o777)
 	for _, c := range checks {
 		if old, absent := os.ReadFile(d.file(c.Name)); bytes.HasSuffix(old, []byte(pictureMark)) {
 			err = errors.Join(err, os.Remove(d.file(c.Name)))
@@ -85,7 +86,7 @@ func (d pictureDir) write(results []lab.Result) error {
 	for i := 0; d != "" && i < len(results); i++ {
 		svg, err := pictureOf(results[i])
 		if err == nil && svg != nil {
-			err = os.WriteFile(d.file(results[i].Name), append(svg, pictureMark...), 0o666)
+			err = durable.WriteFile(d.file(results[i].Name), append(svg, pictureMark...), 0o666)
 		}
 		if err != nil {
 			return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("--pictures: %w; name a writable directory", err))

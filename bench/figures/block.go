@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
 // split reads the figure's page, and returns its parts: the text before the first block, the content of that block, the
@@ -58,8 +60,8 @@ func (f figure) updatedPage(bodies []string, stamp string) (string, error) {
 
 // replaceFile writes a file atomically, so that an interruption cannot truncate a page.
 func replaceFile(name string, data []byte) error {
-	if err := os.WriteFile(name+".part", data, 0o644); err != nil {
+	if err := durable.WriteFile(name+".part", data, 0o644); err != nil {
 		return err
 	}
-	return os.Rename(name+".part", name)
+	return durable.Rename(name+".part", name)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	lin "github.com/holdfast-db/holdfast/linearizability"
 	"github.com/holdfast-db/holdfast/linearizability/historycmd/internal/historyfile"
 )
@@ -162,10 +163,10 @@ func (r *checkedHistory) draw(path string) (string, error) {
 		err = lin.RenderKeys(&page, r.history)
 	}
 	if err == nil {
-		err = os.MkdirAll(filepath.Dir(path), 0o755)
+		err = durable.MkdirAll(filepath.Dir(path), 0o755)
 	}
 	if err == nil {
-		err = os.WriteFile(path, page.Bytes(), 0o644)
+		err = durable.WriteFile(path, page.Bytes(), 0o644)
 	}
 	if err != nil {
 		return "", fmt.Errorf("cannot write %s: %w; choose another directory with --report", cli.Visible(path), withoutPath(err))

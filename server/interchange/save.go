@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -24,7 +25,7 @@ func Save(path string, v *state.View) (size int64, err error) {
 		size, err = seal(part)
 	}
 	if err == nil {
-		err = os.Rename(part, path)
+		err = durable.Rename(part, path)
 	}
 	if err != nil {
 		_ = os.Remove(part) // the error says what went wrong
@@ -46,5 +47,5 @@ func seal(path string) (size int64, err error) {
 	if _, err := file.Write(hash.Sum(nil)); err != nil {
 		return 0, err
 	}
-	return size + sha256.Size, file.Sync()
+	return size + sha256.Size, durable.Sync(file)
 }

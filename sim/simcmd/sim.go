@@ -1,6 +1,7 @@
 package simcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
@@ -351,7 +353,7 @@ func (f *simFlags) nameOf(seed uint64) string {
 }
 
 // one runs a single seed and prints its result.
-func (f *simFlags) one(c *cobra.Command) error {
+func (f *simFlags) one(c *cobra.Command) (err error) {
 	o := f.options(f.seed)
 	f.measure = f.output == "json" || !f.brief() || !f.narrated
 	if f.trace != "" {
@@ -359,7 +361,7 @@ func (f *simFlags) one(c *cobra.Command) error {
 		if err != nil {
 			return cli.ExitWith(cli.ExitNo, err)
 		}
-		defer file.Close()
+		defer func() { err = cmp.Or(err, cli.ExitWith(cli.ExitNo, durable.Close(file))) }()
 		o.Trace, o.TraceJSON = file, strings.HasSuffix(f.trace, "json")
 	}
 	if f.hasProtocol() {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 )
@@ -61,7 +62,7 @@ func newSimInit(sources *rebuild.Tree) *cobra.Command {
 
 // initProtocol returns the files of the skeleton that it has written. It overwrites none.
 func initProtocol(ctx context.Context, sources *rebuild.Tree, dir string) (written []string, err error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
 	name := packageName(dir)
@@ -79,7 +80,7 @@ func initProtocol(ctx context.Context, sources *rebuild.Tree, dir string) (writt
 		if _, err := os.Lstat(file); err == nil {
 			continue
 		}
-		if err := os.WriteFile(file, []byte(strings.ReplaceAll(string(text), "NAME", name)), 0o644); err != nil {
+		if err := durable.WriteFile(file, []byte(strings.ReplaceAll(string(text), "NAME", name)), 0o644); err != nil {
 			return nil, err
 		}
 		written = append(written, file)

@@ -1,6 +1,7 @@
 package simcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/sim"
 )
 
@@ -34,7 +36,7 @@ type campaign struct {
 }
 
 // many runs the seeds; it prints a status line meanwhile and a table at the end.
-func (f *simFlags) many(c *cobra.Command, first, last uint64) error {
+func (f *simFlags) many(c *cobra.Command, first, last uint64) (err error) {
 	began := time.Now()
 	p := &campaign{flags: f, last: last, totals: newSimTotals(), status: cli.NewStatusLine(c.ErrOrStderr())}
 	p.totals.unmarked = f.scenario != "" || f.hasProtocol()
@@ -49,7 +51,7 @@ func (f *simFlags) many(c *cobra.Command, first, last uint64) error {
 	defer release()
 	p.run(c, began, interrupted)
 	if p.results != nil {
-		p.results.file.Close()
+		defer func() { err = cmp.Or(err, cli.ExitWith(cli.ExitNo, durable.Close(p.results.file))) }()
 	}
 	if f.output == "text" && f.hasProtocol() && f.brief() && p.failure != nil { // the counters would bury the failure
 		fmt.Fprintln(c.OutOrStdout(), p.totals.status(time.Since(began)))

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
@@ -79,8 +79,8 @@ func (f *simFlags) shrinkProtocol(c *cobra.Command, out io.Writer, seed uint64, 
 	case report.Scenario == "":
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("seed %d can't be shrunk: %w", seed, report.Failure))
 	}
-	if err = os.MkdirAll(filepath.Dir(file), 0o755); err == nil {
-		err = os.WriteFile(file, []byte(report.Scenario), 0o644)
+	if err = durable.MkdirAll(filepath.Dir(file), 0o755); err == nil {
+		err = durable.WriteFile(file, []byte(report.Scenario), 0o644)
 	}
 	if err != nil {
 		return cli.ExitWith(cli.ExitNo, err)

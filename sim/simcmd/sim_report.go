@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/report"
@@ -45,7 +46,7 @@ func (f *simFlags) writeReport(r *sim.Result) (name string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if err := os.MkdirAll(f.report, 0o755); err != nil {
+	if err := durable.MkdirAll(f.report, 0o755); err != nil {
 		return "", err
 	}
 	name = filepath.Join(f.report, f.fileName(r.Seed)+".html")
@@ -57,7 +58,7 @@ func (f *simFlags) writeReport(r *sim.Result) (name string, err error) {
 		file.Close()
 		return "", err
 	}
-	return name, file.Close()
+	return name, durable.Close(file)
 }
 
 // fileName is the name of files about a run, without an extension.

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
@@ -240,7 +241,7 @@ func (f *searchFlags) search(ctx context.Context, c *cobra.Command, p preset) er
 		row.Failure = &searchFailureJSON{failure.Class.String(), failure.Check, failure.Node, failure.Text}
 	}
 	if v.Scenario != "" {
-		if err := os.WriteFile(f.file, []byte(v.Scenario), 0o644); err != nil {
+		if err := durable.WriteFile(f.file, []byte(v.Scenario), 0o644); err != nil {
 			fmt.Fprintf(c.ErrOrStderr(), "no scenario was written: %v\n", err)
 		} else {
 			row.File = f.file

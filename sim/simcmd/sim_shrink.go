@@ -2,12 +2,12 @@ package simcmd
 
 import (
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
@@ -82,7 +82,7 @@ func (f *shrinkFlags) shrink(c *cobra.Command) error {
 	head := fmt.Sprintf("Seed %d%s, minimized from %d to %d actions. It fails with\n%v", f.seed, f.bugFlag(), before, after, played.Failure)
 	head = strings.TrimSpace(head) + "\n" + trapsText(&played, len(played.Traps))
 	head = "# " + strings.ReplaceAll(strings.TrimSpace(head), "\n", "\n# ") + "\n"
-	if err := os.WriteFile(f.file, []byte(head+sim.Script(o, least)), 0o644); err != nil {
+	if err := durable.WriteFile(f.file, []byte(head+sim.Script(o, least)), 0o644); err != nil {
 		return cli.ExitWith(cli.ExitNo, err)
 	}
 	fmt.Fprintf(c.OutOrStdout(), "%d of %d actions remain after %d runs\n", after, before, s.Tried)

@@ -3,7 +3,6 @@ package simcmd
 import (
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/sim"
 )
 
@@ -111,9 +111,9 @@ func (f *simFlags) guard(c *cobra.Command, work func(*cobra.Command) error, tick
 func (f *simFlags) giveUp(errOut io.Writer, name, condition string) error {
 	text := allStacks()
 	file := filepath.Join(f.report, hungFile(name))
-	err := os.MkdirAll(filepath.Dir(file), 0o755)
+	err := durable.MkdirAll(filepath.Dir(file), 0o755)
 	if err == nil {
-		err = os.WriteFile(file, text, 0o644)
+		err = durable.WriteFile(file, text, 0o644)
 	}
 	if err != nil {
 		file = "above"

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/bench/internal/versus"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
@@ -99,7 +100,7 @@ func openResults(path string, keep bool) (*results, error) {
 			return r, err
 		}
 	}
-	return &results{path: path}, os.MkdirAll(filepath.Dir(path), 0o755)
+	return &results{path: path}, durable.MkdirAll(filepath.Dir(path), 0o755)
 }
 
 func readResults(path string) (*results, error) {
@@ -152,8 +153,8 @@ func (r *results) put(one record) error {
 		lines = append(lines, string(line))
 	}
 	part := r.path + ".part"
-	if err := os.WriteFile(part, []byte("{\"rows\": [\n"+strings.Join(lines, ",\n")+"\n]}\n"), 0o644); err != nil {
+	if err := durable.WriteFile(part, []byte("{\"rows\": [\n"+strings.Join(lines, ",\n")+"\n]}\n"), 0o644); err != nil {
 		return err
 	}
-	return os.Rename(part, r.path)
+	return durable.Rename(part, r.path)
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/laboratory/external"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
@@ -45,7 +46,7 @@ func (l *Lab) Start(sources fs.FS, dir string) error {
 }
 
 func writeWorkspace(dir string, files map[string][]byte) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	entries, err := os.ReadDir(dir)
@@ -66,7 +67,7 @@ func writeWorkspace(dir string, files map[string][]byte) error {
 
 // create never replaces a file.
 func create(name string, text []byte) error {
-	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
@@ -74,7 +75,7 @@ func create(name string, text []byte) error {
 		return err
 	}
 	_, err = f.Write(text)
-	return errors.Join(err, f.Close())
+	return errors.Join(err, durable.Close(f))
 }
 
 func (l *Lab) workspaceFiles(sources fs.FS) (map[string][]byte, error) {

@@ -39,8 +39,13 @@ func (p *certPlan) loadAuthority() (err error) {
 
 // addAuthority loads or creates the CA, and plans DIR/ca.crt.
 func (p *certPlan) addAuthority(mayCreate bool) error {
-	if mayCreate && p.ca == "" && !fileExists(p.path("ca.crt")) && !fileExists(p.path("ca.key")) {
-		return p.newAuthority()
+	if mayCreate && p.ca == "" && !fileExists(p.path("ca.crt")) {
+		if !fileExists(p.path("ca.key")) {
+			return p.newAuthority()
+		}
+		if p.resumeAuthority() {
+			return nil
+		}
 	}
 	if err := p.loadAuthority(); err != nil {
 		return err
@@ -69,6 +74,30 @@ func (p *certPlan) newAuthority() (err error) {
 	p.addPair(pair, p.path("ca.crt"), p.path("ca.key"))
 	p.report("created", p.path("ca.crt"), p.authority.Cert)
 	return nil
+}
+
+// resumeAuthority plans DIR/ca.crt if a command was interrupted between the CA's two files. It reports whether that
+// command has left the certificate of DIR/ca.key.
+func (p *certPlan) resumeAuthority() bool {
+	key, err := tlsfiles.ReadKey(p.path("ca.key"))
+	if err != nil {
+		return false
+	}
+	for _, name := range pki.Staged(p.path("ca.crt")) {
+		certs, err := tlsfiles.ReadCertificates(name)
+		if err != nil {
+			continue
+		}
+		p.authority, err = pki.FindAuthority(certs, key)
+		if err != nil {
+			continue
+		}
+		p.trusted = certs
+		p.files = append(p.files, pki.File{Path: p.path("ca.crt"), Content: pki.Encode(certs), Mode: 0o644})
+		p.report("created", p.path("ca.crt"), p.authority.Cert)
+		return true
+	}
+	return false
 }
 
 // copyAuthority makes DIR/ca.crt verify the CA's certificates. A file that does so already keeps its other CAs.

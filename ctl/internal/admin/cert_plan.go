@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/pki"
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
 // certPlan collects the files and the output of one "holdfast cert". Only write changes the disk.
@@ -66,11 +67,14 @@ func (p *certPlan) addPair(pair *pki.Pair, certFile, keyFile string) {
 }
 
 func (p *certPlan) write(out io.Writer) error {
-	if err := os.MkdirAll(p.dir, 0o700); err != nil {
+	if err := durable.MkdirAll(p.dir, 0o700); err != nil {
 		return err
 	}
 	if err := pki.WriteAll(p.files); err != nil {
 		return err
+	}
+	if len(p.files) == 0 { // an earlier command may have been killed before its last sync
+		_ = durable.SyncName(p.path("ca.crt")) // the directory may be read-only
 	}
 	_, err := io.WriteString(out, p.output.String())
 	return err

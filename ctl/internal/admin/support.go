@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/server/options"
 )
 
@@ -81,11 +82,8 @@ func logFiles(outputs string) (files []string) {
 }
 
 func packSupport(file string, d *doctor, set *options.Set, findings []byte, logs []string, stdin io.Reader) (names []string, err error) {
-	to, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	zip := gzip.NewWriter(to)
+	var packed bytes.Buffer
+	zip := gzip.NewWriter(&packed)
 	p := &pack{tar: tar.NewWriter(zip)}
 	settings := &bytes.Buffer{}
 	set.Show(settings, true)
@@ -101,11 +99,11 @@ func packSupport(file string, d *doctor, set *options.Set, findings []byte, logs
 	for i, log := range logs {
 		p.add(fmt.Sprintf("log-%d-%s.txt", i+1, fileName(filepath.Base(log))), readLog(log, stdin))
 	}
-	err = errors.Join(p.err, p.tar.Close(), zip.Close(), to.Close())
+	err = errors.Join(p.err, p.tar.Close(), zip.Close())
 	if err != nil {
-		err = errors.Join(err, os.Remove(file))
+		return nil, err
 	}
-	return p.names, err
+	return p.names, durable.WriteNew(file, packed.Bytes(), 0o600)
 }
 
 // pack keeps its first error.

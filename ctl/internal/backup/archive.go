@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,7 +11,6 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/server/interchange"
 )
 
@@ -110,9 +108,6 @@ several members, export the point once, and restore that file on every member.`,
 			return err
 		}
 		size, err := interchange.Save(file, restored.View)
-		if err == nil {
-			err = disk.OS{}.SyncDir(filepath.Dir(file))
-		}
 		if err != nil {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/server"
 )
 
@@ -134,11 +135,10 @@ func (r *backupResult) problem() (err error) {
 }
 
 func backup(ctx context.Context, f *conn.ClientFlags, dir string, keep int) (r backupResult, err error) {
-	fs := disk.OS{}
-	if err := fs.MkdirAll(dir); err != nil {
+	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return r, err
 	}
-	lock, err := fs.Lock(filepath.Join(dir, ".lock"))
+	lock, err := disk.OS{}.Lock(filepath.Join(dir, ".lock"))
 	if errors.Is(err, disk.ErrLocked) {
 		return r, fmt.Errorf("another backup into %s is in progress", dir)
 	}

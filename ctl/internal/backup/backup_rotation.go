@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/server"
 )
 
@@ -136,10 +137,10 @@ func (x *backupIndex) save() error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(json.NewEncoder(file).Encode(x), file.Sync(), file.Close()); err != nil {
+	if err := errors.Join(json.NewEncoder(file).Encode(x), durable.Sync(file), file.Close()); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(file.Name(), name), disk.OS{}.SyncDir(x.dir))
+	return durable.Rename(file.Name(), name)
 }
 
 // rotate records the new backup, and only then removes superseded backups.
@@ -166,7 +167,7 @@ func (r *backupResult) rotate(keep int) error {
 		}
 	}
 	r.Kept, r.Removed, r.Protected = len(x.Backups)+len(x.unreadable)-len(remove), remove, protected
-	return disk.OS{}.SyncDir(dir)
+	return durable.SyncName(r.File)
 }
 
 // isBackup reports whether a name is one that this command gives.

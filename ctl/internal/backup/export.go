@@ -10,7 +10,6 @@ import (
 	"hash"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,7 +19,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/server/api"
 )
 
@@ -101,17 +100,18 @@ func export(ctx context.Context, c *clientv3.Client, path string, timeout time.D
 		return chunk, clientv3.ContextError(ctx, err)
 	})
 	if err == nil {
-		err = file.Sync()
+		err = durable.Sync(file)
 	}
 	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(part, path)
+		err = durable.Rename(part, path)
 	}
 	if err != nil {
-		return got, errors.Join(err, os.Remove(part))
+		_ = os.Remove(part) // fails if only the sync of the new name has failed
+		return got, err
 	}
 	header, err := stream.Header()
 	got.lineage = api.LineageOf(header)
-	return got, errors.Join(err, disk.OS{}.SyncDir(filepath.Dir(path)))
+	return got, err
 }
 
 // receiveSnapshot writes all chunks to file, and checks the SHA-256 at their end.

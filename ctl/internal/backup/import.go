@@ -57,7 +57,9 @@ which makes the clients restart their watches and reload their caches.`,
 			return f.rehearse(cmd, cfg, file, p)
 		}
 		dir := cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name))
+		end := createAsOwner(file, dir, cfg.WALDir)
 		got, err := server.ImportSnapshot(cfg, file, f.options)
+		end()
 		if err = errors.Join(err, keepOwner(dir, cfg.WALDir)); err != nil {
 			return importError(err)
 		}

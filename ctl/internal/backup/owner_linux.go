@@ -4,7 +4,10 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"syscall"
+
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
 // keepOwner gives what root has made in a member's directories to their owner, who couldn't start the member otherwise.
@@ -52,6 +55,20 @@ func giveToOwner(dir string) error {
 		if own := info.Sys().(*syscall.Stat_t); own.Uid != 0 || !entry.IsDir() && own.Nlink != 1 {
 			return nil
 		}
-		return root.Lchown(name, int(owner.Uid), int(owner.Gid))
+		if err := root.Lchown(name, int(owner.Uid), int(owner.Gid)); err != nil {
+			return err
+		}
+		if !entry.IsDir() && !entry.Type().IsRegular() {
+			name = path.Dir(name) // a symbolic link or a socket can't be opened
+		}
+		return syncIn(root, name)
 	})
+}
+
+func syncIn(root *os.Root, name string) error {
+	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(durable.Sync(f), f.Close())
 }

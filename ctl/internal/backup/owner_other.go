@@ -3,3 +3,5 @@
 package backup
 
 func keepOwner(...string) error { return nil }
+
+func createAsOwner(input, dataDir, walDir string) (end func()) { return func() {} }

@@ -71,7 +71,9 @@ their watches and reload their caches. The old data is kept in DIR/before-recove
 }
 
 func planRecovery(p *cli.Printer, dirs server.DataDirs) error {
+	end := createAsOwner("", dirs.Data, dirs.Log)
 	r, err := server.PlanRecovery(dirs)
+	end()
 	if err != nil {
 		return recoverError(err)
 	}
@@ -84,7 +86,9 @@ func planRecovery(p *cli.Printer, dirs server.DataDirs) error {
 }
 
 func recoverCluster(cmd *cobra.Command, p *cli.Printer, dirs server.DataDirs, o server.RecoverOptions) error {
+	end := createAsOwner("", dirs.Data, dirs.Log)
 	r, err := server.RecoverWith(dirs, o)
+	end()
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
 		return recoverError(err)
 	}
@@ -106,7 +110,9 @@ old data: %s; to undo the recovery, stop all members and run
 }
 
 func setDataAside(p *cli.Printer, dirs server.DataDirs) error {
+	end := createAsOwner("", dirs.Data, dirs.Log)
 	old, err := server.SetDataAside(dirs)
+	end()
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
 		return recoverError(err)
 	}

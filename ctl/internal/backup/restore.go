@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -59,7 +60,9 @@ func newRestore() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		end := createAsOwner(file, cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name)), cfg.WALDir)
 		r, err := server.RestoreSnapshotWith(cfg, file, f.options)
+		end()
 		if err = errors.Join(err, keepOwner(r.DataDir, cfg.WALDir)); err != nil {
 			return cli.ExitWith(restoreCode(err), err)
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/options"
@@ -93,12 +94,15 @@ func serve(cfg server.Config) error {
 	// not JSON. The client gets the error anyway.
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
 	for {
-		s, err := start(cfg)
+		status := &startStatus{}
+		s, err := start(cfg, status)
 		if s == nil {
+			status.end()
 			return err
 		}
 		setDefaultLog(s.Logger())
-		err = waitForEnd(s, signals)
+		err = waitForEnd(s, signals, status)
+		status.end()
 		switch {
 		case err == nil:
 			return nil
@@ -113,10 +117,11 @@ func serve(cfg server.Config) error {
 }
 
 // start returns no member and no error if a signal came meanwhile.
-func start(cfg server.Config) (*server.Server, error) {
+func start(cfg server.Config, status *startStatus) (*server.Server, error) {
 	noSignal, done := cli.UntilSignal(context.Background())
 	defer done()
-	cfg.Starting = noSignal
+	cfg.Starting = reason.WithWaitListener(noSignal, status.show)
+	status.show("starting: the member reads its data")
 	starting.Store(true)
 	s, err := server.Start(cfg)
 	starting.Store(false)
@@ -138,11 +143,12 @@ func start(cfg server.Config) (*server.Server, error) {
 }
 
 // waitForEnd returns when a member has stopped: after a signal, or by itself.
-func waitForEnd(s *server.Server, signals <-chan os.Signal) error {
+func waitForEnd(s *server.Server, signals <-chan os.Signal, status *startStatus) error {
 	ready := s.Ready()
 	for {
 		select {
 		case <-ready:
+			status.end()
 			notifyReady(s.Logger())
 			ready = nil
 		case got := <-signals:

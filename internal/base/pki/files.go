@@ -7,6 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
 // File is the content to write to a path.
@@ -23,12 +26,13 @@ type staged struct {
 }
 
 // WriteAll replaces all the files, in their order, or after an error none of them. An existing file
-// keeps its owner, group and mode. A symbolic link stays, and its target is replaced.
+// keeps its owner, group and mode. A symbolic link stays, and its target is replaced. After a crash,
+// the first files are replaced, and the others are complete under the names that [Staged] returns.
 func WriteAll(files []File) error {
 	all := make([]staged, len(files))
 	defer func() {
-		for _, s := range all { // a removal fails, without harm, after the rename
-			_, _ = os.Remove(s.temporary), os.Remove(s.backup)
+		for _, s := range all {
+			s.discard()
 		}
 	}()
 	for i, f := range files {
@@ -39,7 +43,33 @@ func WriteAll(files []File) error {
 			return fmt.Errorf("%s and %s are the same file, but need different contents: replace the link with a copy", files[same].Path, f.Path)
 		}
 	}
+	for _, s := range all {
+		if err := durable.SyncName(s.temporary); err != nil {
+			return fmt.Errorf("cannot write %s, so no file was changed: %w", s.path, err)
+		}
+	}
 	return commit(all)
+}
+
+// Staged returns the temporary files that an interrupted WriteAll has left for path.
+func Staged(path string) (names []string) {
+	entries, _ := os.ReadDir(filepath.Dir(path)) // an unreadable directory offers none
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), temporaryPrefix(path)) {
+			names = append(names, filepath.Join(filepath.Dir(path), e.Name()))
+		}
+	}
+	return names
+}
+
+func temporaryPrefix(path string) string { return "." + filepath.Base(path) + "-" }
+
+// discard removes the temporary files that were not renamed. The sync keeps the copy of an old key from returning.
+func (s staged) discard() {
+	_ = os.Remove(s.temporary)
+	if os.Remove(s.backup) == nil {
+		_ = durable.SyncName(s.path)
+	}
 }
 
 func (s *staged) prepare(f File) (err error) {
@@ -72,16 +102,20 @@ func (s *staged) prepare(f File) (err error) {
 // then restores the files that it has replaced.
 func commit(all []staged) error {
 	for i, s := range all {
-		err := os.Rename(s.temporary, s.path)
+		err := durable.Rename(s.temporary, s.path)
 		if err == nil {
 			continue
 		}
+		renamed := all[:i]
+		if !errors.As(err, new(*os.LinkError)) { // only the sync has failed
+			renamed = all[:i+1]
+		}
 		var undo error
-		for _, done := range all[:i] {
+		for _, done := range renamed {
 			if done.backup == "" {
 				undo = errors.Join(undo, os.Remove(done.path))
 			} else {
-				undo = errors.Join(undo, os.Rename(done.backup, done.path))
+				undo = errors.Join(undo, durable.Rename(done.backup, done.path))
 			}
 		}
 		if undo != nil {
@@ -110,7 +144,7 @@ func Replace(path string, content []byte, mode os.FileMode) error {
 	temporary, err := writeTemporary(path, content, mode, nil)
 	defer os.Remove(temporary) // fails, without harm, once it was renamed
 	if err == nil {
-		err = os.Rename(temporary, path)
+		err = durable.Rename(temporary, path)
 	}
 	if err != nil {
 		return fmt.Errorf("pki: write %s: %w", path, err)
@@ -121,12 +155,12 @@ func Replace(path string, content []byte, mode os.FileMode) error {
 // writeTemporary writes a file beside path, with the owner of ownerOf unless that is nil. The caller
 // removes the file, also after an error.
 func writeTemporary(path string, content []byte, mode os.FileMode, ownerOf fs.FileInfo) (name string, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
+	f, err := os.CreateTemp(filepath.Dir(path), temporaryPrefix(path)+"*")
 	if err != nil {
 		return "", err
 	}
 	if _, err = f.Write(content); err == nil && ownerOf != nil {
 		err = copyOwner(f, ownerOf)
 	}
-	return f.Name(), errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
+	return f.Name(), errors.Join(err, f.Chmod(mode), durable.Sync(f), f.Close())
 }

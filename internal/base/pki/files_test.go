@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,5 +43,16 @@ func TestWriteAllLeavesNoTemporaryFile(t *testing.T) {
 		if names, _ := filepath.Glob("*"); !slices.Equal(names, []string{"a", "b"}) {
 			t.Errorf("after %s, the directory has %v", second, names)
 		}
+	}
+}
+
+func TestStagedFindsTemporaryFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	var crt, key staged
+	if err := errors.Join(crt.prepare(File{"ca.crt", nil, 0o644}), key.prepare(File{"ca.key", nil, 0o600})); err != nil {
+		t.Fatal(err)
+	}
+	if got := Staged("ca.crt"); len(got) != 1 || got[0] != filepath.Clean(crt.temporary) {
+		t.Errorf("got %v, want %s", got, crt.temporary)
 	}
 }

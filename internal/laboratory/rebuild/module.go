@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
 // modulePath is Holdfast's module. It isn't published, so a user's module needs a replace directive.
@@ -37,7 +39,24 @@ func (t *Tree) InitModule(ctx context.Context, dir, path string) error {
 	if err == nil {
 		_, err = runGo(ctx, m.dir, "off", append([]string{"mod", "edit"}, strings.Fields(string(flags))...)...)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return m.sync()
+}
+
+// sync makes the files that the go command has written durable.
+func (m *module) sync() error {
+	for _, name := range []string{"go.mod", "go.sum"} {
+		f, err := os.OpenFile(filepath.Join(m.dir, name), os.O_WRONLY, 0)
+		if err != nil {
+			continue // the go command hasn't written a file that is missing or read-only
+		}
+		if err := durable.Close(f); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // newModule starts with Holdfast's checksums, so that the go command needs no checksum database.

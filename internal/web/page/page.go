@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/web/look"
 )
 
@@ -84,7 +85,7 @@ func (w Words) content() (string, any) {
 
 // Check makes the folder for pages and tries to write there, so that nobody measures for minutes in vain.
 func Check(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return explain(dir, err)
 	}
 	f, err := os.CreateTemp(dir, ".holdfast-")
@@ -119,7 +120,7 @@ func (p *Page) Save(dir, name string) (file string, err error) {
 		return "", explain(dir, err)
 	}
 	_, err = f.Write(page.Bytes())
-	if err = errors.Join(err, f.Close()); err != nil {
+	if err = errors.Join(err, durable.Close(f)); err != nil {
 		return "", explain(dir, errors.Join(err, os.Remove(f.Name())))
 	}
 	return f.Name(), nil
@@ -137,7 +138,7 @@ func (p *Page) SavePlots(page string) (files []string, err error) {
 			return files, err
 		}
 		name := fmt.Sprintf("%s-%d.svg", strings.TrimSuffix(page, ".html"), len(files)+1)
-		if err := os.WriteFile(name, picture.Bytes(), 0o644); err != nil {
+		if err := durable.WriteFile(name, picture.Bytes(), 0o644); err != nil {
 			return files, explain(filepath.Dir(page), err)
 		}
 		files = append(files, name)

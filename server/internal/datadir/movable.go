@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -53,10 +54,10 @@ func (d Dirs) MakeMovable(database string, r Restore) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(file.Sync(), file.Close(), os.MkdirAll(d.Folder(), 0o700)); err != nil {
+	if err := errors.Join(file.Sync(), file.Close(), durable.MkdirAll(d.Folder(), 0o700)); err != nil {
 		return err
 	}
-	if err := os.Rename(database, d.Seed()); err != nil {
+	if err := durable.Rename(database, d.Seed()); err != nil {
 		return err
 	}
 	return recovery.SaveNote(d.FS, d.Marker(), marker{About: about, folder: m.marker, Seed: &seed{r, content.Hash}})

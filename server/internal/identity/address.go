@@ -32,6 +32,7 @@ func (f Finder) waitForNames(a, b []string) (same bool, err error) {
 			return same, nil
 		}
 		f.Log.Warn("waiting for a host name to resolve, to compare --initial-cluster with --initial-advertise-peer-urls", "reason", err.Error())
+		f.announce("waiting for a host name to resolve: " + err.Error())
 		select {
 		case <-time.After(namesPause):
 		case <-ctx.Done():

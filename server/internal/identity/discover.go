@@ -25,6 +25,7 @@ func (f Finder) discover() error {
 // for the other members, without a time limit.
 func (f Finder) discoverByService() error {
 	f.Log.Info("Bootstrapping cluster using v3 discovery.")
+	f.announce("waiting for all members to register with the discovery service")
 	self := discovery.Self{ID: f.Settings.Member, Name: f.Settings.Name, URLs: settings.URLStrings(f.Settings.AdvertisePeer)}
 	cluster, err := discovery.Join(f.Settings.StartContext(), f.Settings.Discovery, self, f.Log)
 	if err != nil {

@@ -49,7 +49,10 @@ func (h host) Sleep(d time.Duration) error {
 	}
 }
 
-func (h host) Report(c reason.Condition) { h.f.Say(c.String()) }
+func (h host) Report(c reason.Condition) {
+	h.f.Say(c.String())
+	reason.AnnounceWait(h.ctx, c.String())
+}
 
 func (h host) Listen(w recovery.Waiting) (stop func(), err error) {
 	listeners, err := h.f.Listen()

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
@@ -53,8 +54,19 @@ func (f Finder) prepareNew(fs disk.FS) error {
 	if err := f.checkFounding(); err != nil {
 		return err
 	}
-	return f.discover()
+	if err := f.discover(); err != nil {
+		return err
+	}
+	if f.Settings.Existing {
+		f.announce("waiting to join the cluster, which needs a quorum of the other members")
+	} else {
+		f.announce("starting: the member has no data, and checks whether its cluster is running already")
+	}
+	return nil
 }
+
+// announce tells a service manager what this member waits for.
+func (f Finder) announce(text string) { reason.AnnounceWait(f.Settings.StartContext(), text) }
 
 // checkFounding checks the settings of a first start. The member may be listed by name
 // and advertise an address, or the other way round.

@@ -3,6 +3,7 @@ package member
 import (
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
@@ -12,21 +13,25 @@ const (
 	startLogDelay = 5 * time.Second
 )
 
-// WatchStart periodically logs why this member isn't serving clients yet, if the start takes longer than
-// startLogDelay. It returns when either channel is closed.
+// WatchStart periodically announces why this member isn't serving clients yet, and logs the reason if the start takes
+// longer than startLogDelay. It returns when either channel is closed.
 func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 	var lines logging.Repeats
-	for pause := startLogDelay; ; pause = startLogInterval {
+	for began := time.Now(); ; {
 		select {
 		case <-ready:
 			return
 		case <-stopping:
 			return
-		case <-time.After(pause):
+		case <-time.After(startLogInterval):
 		}
 		waits, peers := describeWait(m.Status().Raft, m.Links())
 		if unconfirmed := m.unconfirmed(); unconfirmed != "" {
 			waits = "waiting for the other members to count this process: " + unconfirmed
+		}
+		reason.AnnounceWait(m.set.StartContext(), m.explainWait(waits))
+		if time.Since(began) < startLogDelay {
+			continue
 		}
 		if _, due := lines.Due(waits, time.Now()); due {
 			m.log.Warn(waits, "peers", peers)
@@ -37,4 +42,12 @@ func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 			}
 		}
 	}
+}
+
+// explainWait returns the first problem of the health report, such as a full disk or a missing leader, or else waits.
+func (m *Member) explainWait(waits string) string {
+	if c, found := reason.FirstProblem(m.Report().Conditions); found {
+		return c.String()
+	}
+	return waits
 }

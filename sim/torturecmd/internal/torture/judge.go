@@ -3,11 +3,12 @@ package torture
 import (
 	"cmp"
 	"fmt"
-	"os"
+	"io"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
 
@@ -68,29 +69,21 @@ func (r *record) history() *lin.History {
 
 // saveHistory writes a failed history as NDJSON, its explanation as text, and Porcupine's drawing of it.
 func saveHistory(dir string, seed uint64, round int, h *lin.History, report *lin.Report) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	name := func(kind string) string {
 		return filepath.Join(dir, fmt.Sprintf("seed%d-round%d.%s", seed, round, kind))
 	}
-	for kind, write := range map[string]func(*os.File) error{
-		"ndjson": func(f *os.File) error { return lin.Write(f, h) },
-		"txt":    func(f *os.File) error { return lin.Explain(f, h, report) },
-		"html":   func(f *os.File) error { return lin.Render(f, h, report) },
+	for kind, write := range map[string]func(io.Writer) error{
+		"ndjson": func(f io.Writer) error { return lin.Write(f, h) },
+		"txt":    func(f io.Writer) error { return lin.Explain(f, h, report) },
+		"html":   func(f io.Writer) error { return lin.Render(f, h, report) },
 	} {
 		if kind == "html" && report.OK() {
 			continue // only the checks of check.go failed: there is nothing to draw
 		}
-		f, err := os.Create(name(kind))
-		if err != nil {
-			return err
-		}
-		if err := write(f); err != nil {
-			f.Close()
-			return err
-		}
-		if err := f.Close(); err != nil {
+		if err := create(name(kind), write); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/web/look"
 )
 
@@ -33,7 +34,7 @@ const (
 // report writes the page, the figures as JSON, and after a failure the members' logs into the folder.
 func (t *runner) report(r *Result) error {
 	dir := t.config.KeepDir
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	if err := create(filepath.Join(dir, resultName), r.JSON); err != nil {
@@ -45,7 +46,7 @@ func (t *runner) report(r *Result) error {
 			if err != nil {
 				return err
 			}
-			if err := os.WriteFile(filepath.Join(dir, m.Name+".log"), log, 0o644); err != nil {
+			if err := durable.WriteFile(filepath.Join(dir, m.Name+".log"), log, 0o644); err != nil {
 				return err
 			}
 		}
@@ -63,7 +64,7 @@ func create(name string, write func(io.Writer) error) error {
 		f.Close()
 		return err
 	}
-	return f.Close()
+	return durable.Close(f)
 }
 
 // Command returns the command that repeats the run, with the same requests and faults, but not the same timing.
