@@ -357,7 +357,8 @@ func (f *simFlags) one(c *cobra.Command) (err error) {
 	o := f.options(f.seed)
 	f.measure = f.output == "json" || !f.brief() || !f.narrated
 	if f.trace != "" {
-		file, err := os.Create(f.trace)
+		var file *os.File
+		file, err = os.Create(f.trace)
 		if err != nil {
 			return cli.ExitWith(cli.ExitNo, err)
 		}

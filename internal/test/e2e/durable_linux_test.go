@@ -25,7 +25,7 @@ const memberUser = 12345
 func traced(t *testing.T, dir string, options []string, args ...string) (trace, out string, err error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "trace")
-	cmd := exec.CommandContext(patient(t), "strace", slices.Concat([]string{"-f", "-qq", "-y", "-s0", "-o", file}, options, []string{serverBinary}, args)...)
+	cmd := exec.CommandContext(patient(t), "strace", slices.Concat([]string{"-f", "-qq", "-y", "-s0", "-e", "signal=none", "-o", file}, options, []string{serverBinary}, args)...)
 	cmd.Dir = dir
 	text, err := cmd.CombinedOutput()
 	return string(must(os.ReadFile(file))(t)), string(text), err
