@@ -88,16 +88,35 @@ func (n *Node) sendNext(p *progress) bool {
 	case p.next > n.log.last():
 		n.sendAppend(p, nil)
 	case p.next < tail.first():
-		p.loading = LoadRequest{
-			Member: p.id, From: p.next, To: min(n.log.last(), tail.first()-1, p.next+Index(n.cfg.MessageEntriesMax)-1),
-			BytesMax: n.cfg.MessageBytesMax,
-		}
+		p.loading = n.loadFor(p)
 		n.out.Load = append(n.out.Load, p.loading)
 		return false
 	default:
 		n.sendAppend(p, tail.upTo(p.next, n.log.last(), n.cfg.MessageEntriesMax, n.cfg.MessageBytesMax))
 	}
 	return true
+}
+
+// loadFor returns the request for the next entries that the follower p needs from disk. The request may include entries
+// that are still in memory, because those entries can be evicted before the response arrives.
+func (n *Node) loadFor(p *progress) LoadRequest {
+	messages := n.messagesToLoad(p)
+	readable := max(n.log.tail.first()-1, n.log.tail.evictable) + 1 - p.next
+	entries := min(Index(messages)*min(Index(n.cfg.MessageEntriesMax), readable), readable)
+	return LoadRequest{Member: p.id, From: p.next, To: p.next + entries - 1, BytesMax: messages * n.cfg.MessageBytesMax}
+}
+
+// messagesToLoad returns the number of messages that one read from disk should fill for the follower p. A driver may
+// serve only one read between two writes, and a write holds about the uncommitted entries. A read is therefore twice
+// that large, as far as flow control allows. With smaller reads, the follower would never catch up with a busy leader.
+func (n *Node) messagesToLoad(p *progress) int {
+	if p.state == Probe {
+		return 1
+	}
+	c := &n.cfg
+	written := max(n.leaderState.uncommittedBytes/c.MessageBytesMax, int(n.log.last()-n.log.commit)/c.MessageEntriesMax)
+	room := min((c.InflightBytesMax-p.inflightBytes)/c.MessageBytesMax, c.InflightMessagesMax-len(p.inflight))
+	return max(min(2*written+1, room), 1)
 }
 
 // sendAppend sends the follower p an AppendEntries with the entries es, which start at index p.next. The
@@ -131,7 +150,19 @@ func (n *Node) loadedForPeer(l Loaded) {
 	case l.Compacted:
 		n.needSnapshot(p)
 	case n.log.first() <= l.Request.From && n.log.matches(l.Request.From, l.Entries):
-		n.sendAppend(p, prefix(l.Entries, n.cfg.MessageEntriesMax, n.cfg.MessageBytesMax))
+		n.sendLoaded(p, l.Entries)
+	}
+}
+
+// sendLoaded sends the follower p as many of the entries es as flow control allows.
+func (n *Node) sendLoaded(p *progress, es []Entry) {
+	for {
+		message := prefix(es, n.cfg.MessageEntriesMax, n.cfg.MessageBytesMax)
+		n.sendAppend(p, message)
+		es = es[len(message):]
+		if len(es) == 0 || p.state != Replicate || p.full(&n.cfg) {
+			return
+		}
 	}
 }
 
