@@ -134,7 +134,7 @@ test-full: ## make test, then every package's tests, the race detector, and samp
 # go run would not pass a signal on to the program.
 test-long: ## the long checks, the oldest pass first, FOR=1h (resumes); CHECKS=sim,torture selects; AGAIN=1 repeats current ones; FOR=0 lists
 	@$(GO) build -o $(BIN)/test-long ./internal/test/long
-	@$(BIN)/test-long -for '$(if $(filter file,$(origin FOR)),1h,$(FOR))' -only '$(CHECKS)' $(if $(AGAIN),-again)
+	@$(BIN)/test-long -for '$(if $(filter file,$(origin FOR)),1h,$(FOR))' -only '$(CHECKS)' $(if $(filter-out 0,$(AGAIN)),-again)
 
 test-quick: ## the part of make test that needs no server process
 	$(call step,units) $(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN) $(RACE_CORE)

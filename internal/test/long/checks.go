@@ -40,7 +40,7 @@ const (
 
 // checks has the short checks first, because this order decides among checks without a recorded pass.
 var checks = []check{
-	{name: "workflow", subject: "the hosted workflow", command: "actionlint", needs: []need{program("actionlint")}},
+	{name: "workflow", subject: "the hosted workflow", command: "actionlint", needs: []need{{"actionlint (a Go module, and in conda-forge)", "command -v actionlint"}}},
 	{name: "lint", subject: "any module"},
 	{name: "queue-seeds", subject: "locks, elections", command: "go test -count=1 -timeout 0 ./server/api -run QueueSeeds -queue-seeds 2000"},
 	{name: "auth-fuzz", subject: "permissions"},

@@ -23,17 +23,21 @@ import (
 
 func main() {
 	s := session{all: checks, out: os.Stdout}
-	flag.DurationVar(&s.budget, "for", time.Hour, "start no check after this time")
+	budget := flag.String("for", "1h", "start no check after this time")
 	flag.StringVar(&s.only, "only", "", "names of checks, separated by commas (default: all)")
 	flag.BoolVar(&s.again, "again", false, "also run the checks that have passed with the current files")
 	flag.Parse()
-	if err := run(&s); err != nil {
+	if err := run(&s, *budget); err != nil {
 		fmt.Fprintln(os.Stderr, "test-long:", err)
 		os.Exit(1)
 	}
 }
 
-func run(s *session) error {
+func run(s *session, budget string) (err error) {
+	s.budget, err = time.ParseDuration(budget)
+	if err != nil || s.budget < 0 {
+		return fmt.Errorf("FOR=%s is no duration; write it as in FOR=30m or FOR=24h", budget)
+	}
 	if flag.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q; select checks with -only", flag.Arg(0))
 	}

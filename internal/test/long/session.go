@@ -52,7 +52,14 @@ func (s *session) run(ctx context.Context) error {
 	if s.table, err = readTable(); err != nil {
 		return err
 	}
-	err = s.runAll(ctx, s.plan(chosen))
+	var plan []check
+	if s.budget > 0 {
+		if _, err := s.cleanCommit(); err != nil { // otherwise earlier passes would seem to cover the changes
+			return err
+		}
+		plan = s.plan(chosen)
+	}
+	err = s.runAll(ctx, plan)
 	s.summarize(chosen)
 	return errors.Join(append(s.problems, err)...)
 }

@@ -119,8 +119,27 @@ func TestFailureOutranksPassOfSameCommit(t *testing.T) {
 
 func TestNoCheckStartsAfterBudget(t *testing.T) {
 	enterRepository(t)
-	expectRun(t, session{all: []check{fake("a", "")}, budget: -1}, "", "")
+	expectRun(t, session{all: []check{fake("a", "")}, budget: time.Nanosecond}, "", "")
 	expectRow(t, "a", "not recorded", "not run")
+}
+
+func TestListingChangesNoResult(t *testing.T) {
+	first := enterRepository(t)
+	c := fake("a", "")
+	expectRun(t, session{all: []check{c}}, "a", "")
+	shell(t, "touch code")
+	commit(t)
+	c.needs = []need{program("absent-program")}
+	expectRun(t, session{all: []check{c}, budget: -1}, "", "")
+	expectRow(t, "a", first, "passed")
+}
+
+func TestPassDoesNotCoverUncommittedChanges(t *testing.T) {
+	enterRepository(t)
+	s := session{all: []check{fake("a", "")}}
+	expectRun(t, s, "a", "")
+	shell(t, "touch edit")
+	expectRun(t, s, "", "uncommitted changes")
 }
 
 func TestCheckThatCannotRun(t *testing.T) {
