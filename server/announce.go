@@ -22,6 +22,9 @@ func (s *Server) announce() {
 	if set.BootstrapDefragMB > 0 {
 		s.log.Info("Skipping defragmentation", "reason", "data is in memory", "bootstrap-defrag-threshold-megabytes", set.BootstrapDefragMB)
 	}
+	if set.DisableAdmission {
+		s.log.Info("admission is off; a busy client of this member can delay all clients")
+	}
 	s.log.Info("starting holdfast", "name", set.Name, "data-dir", set.DataDir, "wal-dir", set.WALDir, "wal-sync", set.Sync.String(),
 		"batch-policy", cmp.Or(set.BatchPolicy, "gathered"),
 		"member-id", settings.Hex(set.Member), "cluster-id", settings.Hex(set.Cluster),

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"errors"
 	"path/filepath"
 	"time"
 
@@ -94,7 +95,10 @@ func (m *Member) openTokenFile(fs disk.FS, hadData bool) {
 	if hadData {
 		last = uint64(stored.Last)
 	}
-	if err := m.auth.file.load(last); err != nil {
+	switch err := m.auth.file.load(last); {
+	case errors.Is(err, recovery.ErrDamagedNote): // that error advises a removal, which would revive expired tokens
+		m.log.Warn("the record of login tokens is damaged and will be replaced; clients may have to log in again", "file", m.auth.file.name)
+	case err != nil:
 		m.log.Warn("cannot read the record of login tokens; clients may have to log in again", "error", err.Error())
 	}
 	m.auth.wakeTokenFile()
