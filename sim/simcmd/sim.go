@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
@@ -357,12 +356,12 @@ func (f *simFlags) one(c *cobra.Command) (err error) {
 	o := f.options(f.seed)
 	f.measure = f.output == "json" || !f.brief() || !f.narrated
 	if f.trace != "" {
-		var file *os.File
-		file, err = os.Create(f.trace)
+		file := &traceFile{}
+		file.file, err = os.Create(f.trace)
 		if err != nil {
 			return cli.ExitWith(cli.ExitNo, err)
 		}
-		defer func() { err = cmp.Or(err, cli.ExitWith(cli.ExitNo, durable.Close(file))) }()
+		defer func() { err = cmp.Or(err, cli.ExitWith(cli.ExitNo, file.close())) }()
 		o.Trace, o.TraceJSON = file, strings.HasSuffix(f.trace, "json")
 	}
 	if f.hasProtocol() {

@@ -156,6 +156,15 @@ func TestOutputsWhenDirectorySyncFails(t *testing.T) {
 	}
 }
 
+func TestTraceOnFullDiskIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	out, err := holdfast(t, "sim", "--seed=1", "--nodes=1", "--chaos=1s", "--trace=/dev/full")
+	if exitCodeOf(err) != 1 || !strings.Contains(out, "no space left") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
 // asMember makes a command run as the owner of the member's directories.
 func asMember(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: memberUser, Gid: memberUser}}
