@@ -18,12 +18,6 @@ if [ ! -e /var/lib/holdfast ]; then # for "holdfast import" before the first sta
 	install -d -m 0700 -o holdfast -g holdfast /var/lib/holdfast
 fi
 
-copy=/etc/systemd/system/holdfast.service
-if [ -f $copy ] && ! grep -q holdfast-archive $copy && systemctl --quiet is-enabled holdfast-archive; then
-	echo "holdfast: $copy replaces the package's unit, and doesn't wait for the backup follower"
-	echo "at shutdown. Copy the ExecStop line from /usr/lib/systemd/system/holdfast.service."
-fi
-
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	if systemctl --quiet is-active holdfast-archive; then

@@ -48,6 +48,7 @@ func newRelease(source, binary, version, system, arch string, texts []file) (*re
 		{binary, file{installed: "/usr/bin/holdfast", archived: "holdfast", mode: 0o755}},
 		{filepath.Join(r.scripts, "holdfast.service"), file{installed: "/usr/lib/systemd/system/holdfast.service", archived: "holdfast.service", mode: 0o644}},
 		{filepath.Join(r.scripts, "holdfast-archive.service"), file{installed: "/usr/lib/systemd/system/holdfast-archive.service", archived: "holdfast-archive.service", mode: 0o644}},
+		{filepath.Join(r.scripts, "stop-order.conf"), file{installed: "/usr/lib/systemd/system/holdfast.service.d/00-stop-order.conf", mode: 0o644}},
 		{filepath.Join(r.scripts, "holdfast.yaml"), file{installed: "/etc/holdfast/holdfast.yaml", archived: "holdfast.yaml", mode: 0o644, settings: true}},
 	} {
 		if f.content, err = os.ReadFile(f.from); err != nil {

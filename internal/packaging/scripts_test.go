@@ -15,7 +15,6 @@ func TestScriptsMentionArchive(t *testing.T) {
 			getent() { :; }; systemctl() { [ "$2" != is-active ] || [ -e "run/$3" ]; }; `
 		archive  = "mkdir var/lib/holdfast-archive; touch etc/holdfast/archive.env"
 		kept     = "/var/lib/holdfast-archive,secrets,/etc/holdfast/archive.env"
-		copied   = "mkdir -p etc/systemd/system; unit=etc/systemd/system/holdfast.service; "
 		follower = "systemctl restart holdfast-archive"
 	)
 	relative := strings.NewReplacer("/var/", "./var/", "/etc/", "./etc/", "/run/", "./run/")
@@ -28,8 +27,6 @@ func TestScriptsMentionArchive(t *testing.T) {
 		{"postinstall.sh", "configure", "touch run/holdfast run/holdfast-archive", follower + ",systemctl restart holdfast\n"},
 		{"postinstall.sh", "2", "touch run/holdfast-archive", follower},
 		{"postinstall.sh", "configure", "touch run/holdfast", ""},
-		{"postinstall.sh", "configure", copied + "echo [Unit] >$unit", "Copy the ExecStop line"},
-		{"postinstall.sh", "configure", copied + "echo ExecStop=holdfast-archive >$unit", ""},
 	} {
 		script, err := os.ReadFile("../../deploy/package/" + c.script)
 		if err != nil {
@@ -38,7 +35,7 @@ func TestScriptsMentionArchive(t *testing.T) {
 		cmd := exec.Command("sh", "-ec", system+c.setup+"\n"+relative.Replace(string(script)), c.script, c.argument)
 		cmd.Dir = t.TempDir()
 		out, err := cmd.CombinedOutput()
-		if err != nil || c.prints == "" && (strings.Contains(string(out), "archive") || strings.Contains(string(out), "follower")) {
+		if err != nil || c.prints == "" && strings.Contains(string(out), "archive") {
 			t.Errorf("%+v: %v\n%s", c, err, out)
 		}
 		for text := range strings.SplitSeq(c.prints, ",") {

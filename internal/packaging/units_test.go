@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"os/exec"
@@ -77,6 +78,9 @@ func TestMemberWaitsForStoppingArchive(t *testing.T) {
 	script := regexp.MustCompile(`(?m)^ExecStop=-\+/bin/sh -c '(.*)'$`).FindSubmatch(unit)
 	if script == nil {
 		t.Fatalf("the unit has no ExecStop: %v", err)
+	}
+	if dropIn, _ := os.ReadFile("../../deploy/package/stop-order.conf"); !bytes.Contains(dropIn, script[0]) {
+		t.Error("the drop-in for copies of the unit lacks the unit's ExecStop")
 	}
 	const systemctl = `systemctl() { echo >>calls; sed -n "$(wc -l <calls)s/^/7 $3 /p" jobs; }; `
 	for jobs, calls := range map[string]int{"": 1, "start waiting\n": 1, "stop waiting\nstop running\n": 3, "restart running\nstart waiting\n": 2} {
