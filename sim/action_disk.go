@@ -18,6 +18,7 @@ var diskVerbs = []verb{
 	{"readonly", []param{pTarget, pFor}, doTrouble("read-only", errReadOnly, nil), "makes the file system read-only"},
 	{"slowdisk", []param{pTarget, pMicros, pFor}, doSlowDisk, "adds the delay to each sync of a file or directory"},
 	{"hangsync", []param{pTarget, pFor}, doHangSync, "blocks the next WAL sync; kills the process after the duration"},
+	volumeVerb,
 	tearVerb,
 	trapVerb,
 }
@@ -51,8 +52,12 @@ func doDiskFull(w *World, a *Action) bool {
 		return false
 	}
 	n.disk.full = true
-	n.fs.SetSpace(n.fs.Used() + a.Count)
-	w.faults.undoAfter(a.For, func() { n.disk.full = false; n.fs.SetSpace(-1) })
+	space := n.fs.Used() + a.Count
+	if volume := n.disk.volume.bytes; volume > 0 {
+		space = min(space, volume)
+	}
+	n.fs.SetSpace(space)
+	w.faults.undoAfter(a.For, func() { n.disk.full = false; n.restoreSpace() })
 	return true
 }
 

@@ -43,10 +43,14 @@ func (w *World) checkBounded() {
 //   - 8 KiB, twice the smallest batch, for each entry retained for slow followers;
 //   - uncommitted entries that a later leader has overwritten, which stay on disk until a snapshot covers them;
 //   - a few segments that are preallocated or partly filled;
-//   - headers and unused space, which can take up half of a small segment.
+//   - headers and unused space, which can take up half of a small segment;
+//   - in a run with small volumes, 16 KiB for each term. Full members can prolong elections, whose batches have no entries.
 func (ck *nodeChecker) segmentsMax() int {
 	k := ck.n.w.plan.Replica
 	log := 4*max(k.SnapshotLogBytesMin, ck.deferralMax(), 256<<10) + (int64(k.CatchUpEntries)+int64(ck.tailMax))*int64(8<<10)
+	if ck.n.w.plan.volumes {
+		log += int64(ck.n.last.term) * (16 << 10)
+	}
 	return int(2*log/k.SegmentBytes) + 12
 }
 

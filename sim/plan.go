@@ -48,9 +48,10 @@ type Plan struct {
 	// Drawn is set if the settings are random, and not a scenario's defaults.
 	Drawn bool
 
-	bySite bool    // a short run with faults by site (fault_sites.go)
-	relay  bool    // members have the server's connections (relay.go)
-	stated *stated // nil without a scenario
+	bySite  bool    // a short run with faults by site (fault_sites.go)
+	relay   bool    // members have the server's connections (relay.go)
+	volumes bool    // the run draws the sizes of the disks (volume.go)
+	stated  *stated // nil without a scenario
 	// diskProfile, if not nil, determines the duration of each sync.
 	diskProfile *diskmodel.Profile
 }
@@ -188,6 +189,7 @@ func newPlan(o Options) Plan {
 	}
 	p.relay = *p.interval(faultFirewall) > 0 || *p.interval(faultLongCut) > 0
 	p.suitLateAcks()
+	p.volumes = drawsVolumes(o)
 	return p
 }
 

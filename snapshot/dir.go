@@ -87,6 +87,12 @@ func IsName(name string) bool {
 	return ok
 }
 
+// IsUnfinished reports whether name is the file name of a snapshot that is being written or received.
+func IsUnfinished(name string) bool {
+	_, received := parsePart(name)
+	return received || strings.HasSuffix(name, snapSuffix+tempSuffix)
+}
+
 // parseSnap is the inverse of snapName.
 func parseSnap(name string) (last raft.EntryID, ok bool) {
 	var index, term uint64

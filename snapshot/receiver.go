@@ -115,7 +115,7 @@ func (r *Receiver) Done() bool { return r.verifier.done }
 // Write stores a chunk that starts at the given file offset, and skips any bytes that were already received.
 // If offset is beyond [Receiver.Offset], Write returns [ErrGap] and changes nothing. After a *[CorruptError],
 // the unverified data is discarded, and the sender must resume at Offset. After any other error the Receiver
-// is unusable.
+// is unusable. On a full disk, Write also deletes the partially received files of older snapshots.
 func (r *Receiver) Write(offset int64, chunk []byte) error {
 	if offset > r.offset || offset < 0 {
 		return fmt.Errorf("%w: at %d, want %d", ErrGap, offset, r.offset)
@@ -130,6 +130,9 @@ func (r *Receiver) Write(offset int64, chunk []byte) error {
 	}
 	if _, err := r.file.WriteAt(chunk, r.offset); err != nil {
 		r.failed = true
+		if errors.Is(err, vfs.ErrNoSpace) && r.in.Last.Index > 0 {
+			_ = r.dir.removeParts(r.in.Last.Index - 1) // older transfers may hold the space; the next attempt tries again
+		}
 		return fmt.Errorf("snapshot: write %s: %w", r.name, err)
 	}
 	r.offset += int64(len(chunk))

@@ -160,9 +160,9 @@
 //
 // # Limitations
 //
-// No space is reserved for snapshots. Between the start of a segment and the next
-// superblock write, deletion of that segment, or of everything after its header,
-// goes undetected.
+// The owner must leave room for its snapshots (space.go). Between the start of a
+// segment and the next superblock write, deletion of that segment, or of everything
+// after its header, goes undetected.
 //
 // # Sources
 //

@@ -65,7 +65,7 @@ func (l *Log) Job() *Job {
 		return l.superJob()
 	case l.wantsPrepare() && !l.running.prepare && !l.running.recycle:
 		return l.prepareJob()
-	case (len(l.retired) > 0 || len(l.spares) > l.o.SparesMax) && !l.running.recycle:
+	case l.wantsRecycle() && !l.running.recycle:
 		return l.recycleJob()
 	}
 	return nil
@@ -186,6 +186,8 @@ func (l *Log) retire(i, j int) {
 
 func (l *Log) wantsPrepare() bool { return l.due.prepare && (!l.full || l.retryPrepare) }
 
+func (l *Log) wantsRecycle() bool { return len(l.retired) > 0 || len(l.spares) > l.sparesMax() }
+
 // largeBatchBytes is the mean batch size above which a new segment is not filled with zeros. Zero-filling saves
 // a fixed time per sync, but writes every byte twice. With large batches, a segment has too few syncs to repay
 // that cost.
@@ -202,7 +204,7 @@ func (l *Log) prepareJob() *Job {
 
 func (l *Log) preparation(size int64) *preparation {
 	l.seqMax++
-	return &preparation{dir: &l.dir, seq: l.seqMax, salt: l.o.Salt(), size: size, spare: l.takeSpare()}
+	return &preparation{dir: &l.dir, seq: l.seqMax, salt: l.o.Salt(), size: size, spare: l.takeSpare(), onlySpare: l.stopped}
 }
 
 func (l *Log) takeSpare() string {
@@ -213,6 +215,10 @@ func (l *Log) takeSpare() string {
 	l.spares = l.spares[1:]
 	return name
 }
+
+// startReserveBytes is the most free space in the segment that Open creates on a full disk. That space suffices for
+// deletions and a compaction, and the rest of the disk is left for the snapshot that must follow.
+const startReserveBytes = 1 << 20
 
 // takeSegment returns a new segment of at least the given number of blocks. It uses the preallocated segment
 // if that is large enough, and otherwise creates a segment synchronously. During Open it retries with smaller
@@ -233,7 +239,7 @@ func (l *Log) takeSegment(blocks uint32) (segment, error) {
 		if !starting || !errors.Is(err, ErrNoSpace) || size/2 < max(least, SegmentBytesMin) {
 			return s, err
 		}
-		size = size / 2 / blockBytes * blockBytes
+		size = min(size/2, least+startReserveBytes) / blockBytes * blockBytes
 	}
 }
 
@@ -259,8 +265,8 @@ type recycler struct {
 
 func (l *Log) recycleJob() *Job {
 	l.running.recycle = true
-	r := &recycler{dir: &l.dir, retired: l.retired, keep: max(0, l.o.SparesMax-len(l.spares))}
-	if n := len(l.spares) - l.o.SparesMax; n > 0 {
+	r := &recycler{dir: &l.dir, retired: l.retired, keep: max(0, l.sparesMax()-len(l.spares))}
+	if n := len(l.spares) - l.sparesMax(); n > 0 {
 		r.surplus, l.spares = l.spares[:n:n], l.spares[n:]
 	}
 	l.retired = nil
@@ -308,6 +314,7 @@ func (l *Log) Finish(j *Job) error {
 	case JobRecycle:
 		l.running.recycle = false
 		l.spares = append(l.spares, j.recycler.spares...)
+		l.retryPrepare = l.retryPrepare || l.full
 		if j.err != nil {
 			// The failure is not fatal: the log doesn't need these files, and the next Open will find them
 			// again.
@@ -325,7 +332,7 @@ func (l *Log) finishPrepare(j *Job) error {
 		l.due.prepare = l.ready == nil
 		return l.usable()
 	}
-	j.prepared.abandon()
+	j.prepared.abandon(j.err)
 	switch {
 	case errors.Is(j.err, ErrNoSpace):
 		l.full, l.due.prepare = true, true

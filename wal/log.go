@@ -65,6 +65,9 @@ type Log struct {
 	// full is set if the last preallocation failed because the disk was full. Checkpoint sets retryPrepare to
 	// allow another attempt.
 	full, retryPrepare bool
+	// stopped is set between StopGrowing, whose argument is sparesWhileStopped, and ResumeGrowing.
+	stopped            bool
+	sparesWhileStopped int
 	failed             error
 	closed             bool
 	stats              Stats

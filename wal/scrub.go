@@ -42,12 +42,35 @@ type Scrub struct {
 func (l *Log) Scrub(above uint64) *Scrub {
 	for i := range l.segments[:max(len(l.segments), 1)-1] {
 		if s := &l.segments[i]; s.seq > above {
-			buf := l.scrubBuf
-			l.scrubBuf = nil
-			return &Scrub{fs: l.o.FS, seq: s.seq, salt: s.salt, name: path.Join(l.o.Dir, segmentName(s.seq)), end: s.end, buf: buf}
+			return l.newScrub(s, s.end)
 		}
 	}
 	return nil
+}
+
+// ScrubFrom is like [Log.Scrub], but selects among the segments that a [Log.Compact] to the given first index would
+// keep. Those include the newest segment, as far as it has been written.
+func (l *Log) ScrubFrom(first raft.Index, above uint64) *Scrub {
+	from := len(l.segments) - 1
+	for from > 0 && !l.startsAt(from, first) {
+		from--
+	}
+	for i := from; i < len(l.segments); i++ {
+		switch s := &l.segments[i]; {
+		case s.seq <= above:
+		case s == l.current():
+			return l.newScrub(s, l.block)
+		default:
+			return l.newScrub(s, s.end)
+		}
+	}
+	return nil
+}
+
+func (l *Log) newScrub(s *segment, end uint32) *Scrub {
+	buf := l.scrubBuf
+	l.scrubBuf = nil
+	return &Scrub{fs: l.o.FS, seq: s.seq, salt: s.salt, name: path.Join(l.o.Dir, segmentName(s.seq)), end: end, buf: buf}
 }
 
 // Segment returns the number of the segment being verified.

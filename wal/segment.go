@@ -147,6 +147,9 @@ type preparation struct {
 	next   int64 // the offset at which zero-filling continues
 	result segment
 
+	// onlySpare makes the preparation fail with ErrNoSpace instead of creating a file.
+	onlySpare bool
+
 	written uint64 // the number of bytes written to the file
 }
 
@@ -156,6 +159,9 @@ func (p *preparation) start() (err error) {
 		p.name = path.Join(p.dir.path, p.spare)
 		p.next = p.size
 		return p.openSpare()
+	}
+	if p.onlySpare {
+		return ErrNoSpace
 	}
 	p.name = path.Join(p.dir.path, fmt.Sprintf("%016x%s", p.seq, newSuffix))
 	if p.file, err = p.dir.fs.Create(p.name); err != nil {
@@ -232,13 +238,13 @@ func (p *preparation) finish() error {
 	return nil
 }
 
-// abandon closes the file after a failure, and removes it unless it is an old segment file that was
-// being reused. It ignores errors.
-func (p *preparation) abandon() {
+// abandon closes the file after a failure, and ignores errors. It removes a new file. It removes a spare only if the
+// disk is full, because the log has forgotten that spare, and would otherwise lack its space until the next Open.
+func (p *preparation) abandon(cause error) {
 	if p.file != nil {
 		p.file.Close()
 	}
-	if p.spare == "" && p.name != "" {
+	if p.name != "" && (p.spare == "" || errors.Is(cause, ErrNoSpace)) {
 		_ = p.dir.fs.Remove(p.name)
 	}
 }
@@ -248,7 +254,7 @@ func (p *preparation) run() (segment, error) {
 	for {
 		done, err := p.step()
 		if err != nil {
-			p.abandon()
+			p.abandon(err)
 			return segment{}, fmt.Errorf("wal: preallocate segment %d: %w", p.seq, err)
 		}
 		if done {

@@ -61,7 +61,7 @@ func ourEngineFlags() []Option {
 			bind: natural(func(c *server.Config) *uint { return &c.MaxInflightAppends })},
 		{Name: "snapshot-wal-bytes",
 			Help: "Growth of the WAL, in bytes and at least 1048576, after which this member takes a snapshot. A higher value writes less to the disk, but takes more disk space and slows a restart; " +
-				"it applies only while the disk has room. 0 means the size of the last snapshot, and at least 256 MiB; in a cluster, large incompressible values lengthen that default. 'holdfast bench storage' compares values.",
+				"it applies only while the disk has room. 0 means the size of the last snapshot, and at least 256 MiB unless the volume is small; in a cluster, large incompressible values lengthen that default. 'holdfast bench storage' compares values.",
 			bind: integer64(func(c *server.Config) *int64 { return &c.SnapshotWALBytes })},
 		{Name: "scrub-interval",
 			Help: "Interval between scrub passes, in which this member reads its WAL and snapshots at 4 MiB/s and replaces damaged data; 0 disables scrubbing.",

@@ -123,7 +123,7 @@ func features() []Option {
 			bind: integer(func(c *server.Config) *int { return &c.MaxLearners })},
 		{Name: "downgrade-check-time", Class: Inert, Why: "downgrades are not supported",
 			Help: "Interval between downgrade status checks.", bind: span(nowhere(5 * time.Second))},
-		{Name: "snapshot-catchup-entries", Help: "Number of Raft entries kept for slow followers after a snapshot, limited to half the quota or 256 MiB, whichever is larger.",
+		{Name: "snapshot-catchup-entries", Help: "Number of Raft entries kept for slow followers after a snapshot, limited to half the quota or 256 MiB, whichever is larger, and to the room on the disk.",
 			bind: natural64(func(c *server.Config) *uint64 { return &c.CatchUpEntries })},
 	}
 }

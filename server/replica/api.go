@@ -109,7 +109,8 @@ type Config struct {
 	// If a [DiskSpaceEvent] has shown that there is room, the snapshot is deferred until the log or the changes are as
 	// large as the last snapshot, and the WAL keeps enough spare segments for that much log. Under light load, a
 	// member occasionally takes a snapshot much earlier, and so it does after commands that are slow to replay.
-	// Large, incompressible values can defer a snapshot further (see snapshot_schedule.go).
+	// Large, incompressible values can defer a snapshot further (see snapshot_schedule.go). A small or full disk makes a
+	// snapshot due earlier (see disk_budget.go and reclaim.go).
 	SnapshotLogBytesMin int64
 	// SnapshotLogBytes, if positive, makes a snapshot due after this many bytes of log or changes, regardless of the
 	// snapshot's size. If the value exceeds the thresholds described at SnapshotLogBytesMin, the snapshot is deferred
@@ -308,6 +309,7 @@ type (
 	PersistedEvent struct {
 		Write raft.Write
 		Stats wal.Stats
+		use   walUse
 	}
 	// LoadedEvent carries older entries that the log actor has read for Raft.
 	LoadedEvent struct {
@@ -349,8 +351,11 @@ type (
 	// DiskSpaceEvent reports how much disk space this member can use: the free space of the WAL's file system, plus the
 	// size of the member's WAL and snapshots. Bytes is 0 if that is unknown. A driver may send the event every few
 	// seconds. With space to spare, the member keeps a longer WAL and takes fewer snapshots (see
-	// Config.SnapshotLogBytesMin).
+	// Config.SnapshotLogBytesMin). With little space, it takes more snapshots and keeps fewer entries for followers.
 	DiskSpaceEvent struct{ Bytes int64 }
+	// NoRoomEvent reports that a snapshot from a peer could not be stored, because the disk was full when MissingBytes
+	// of the file were left. The member then deletes files of its own, if that makes enough room.
+	NoRoomEvent struct{ MissingBytes int64 }
 	// SnapshotArrivedEvent reports that a snapshot from a peer is complete, verified and durable in this
 	// member's directory. Bytes is the size of the file.
 	SnapshotArrivedEvent struct {

@@ -116,6 +116,7 @@ func (a *Apply) Step(ev Event, out *Output) {
 		out.Events = append(out.Events, ev)
 	case snapshotEvent:
 		a.beginSnapshot(out)
+		a.signals.late.Store(ev.Urgent)
 	case continueEvent:
 		a.continuing = false
 	case ReadLocalEvent:

@@ -231,7 +231,11 @@ func (m *member) stream(o SnapshotOrder) (ok, unreadable bool) {
 		m.c.t.Logf("n%d can't send %v: %v", m.id, o.Last, err)
 		return false, true
 	}
-	if err := recv.Write(recv.Offset(), buf); err != nil {
+	if err := recv.Write(recv.Offset(), buf); errors.Is(err, disk.ErrNoSpace) {
+		_ = recv.Close()
+		to.queue = append(to.queue, NoRoomEvent{MissingBytes: file.Size() - (to.fs.Space() - to.fs.Used())})
+		return false, false
+	} else if err != nil {
 		m.c.t.Fatal(err)
 	}
 	meta, err := recv.Finish()

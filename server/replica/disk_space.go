@@ -1,9 +1,33 @@
 package replica
 
 import (
+	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 )
+
+// spaceEvent handles the events about disk space.
+func (c *Core) spaceEvent(ev Event, out *Output) {
+	s := &c.snaps
+	switch ev := ev.(type) {
+	case DiskSpaceEvent:
+		s.diskBytes = ev.Bytes
+		s.diskBytesMax = max(s.diskBytesMax, ev.Bytes)
+		s.adjustSpares(c, out)
+	case NoRoomEvent:
+		s.noRoomToReceive(c, ev, out)
+	case diskLowEvent:
+		s.full = s.full && ev.Low
+		c.setLow(ev.Low)
+	case stuckEvent:
+		c.log.stuck = true
+		c.setLow(true)
+	case walFullEvent:
+		s.walFull(c, ev, out)
+	case reclaimedEvent:
+		c.reclaimed(ev, out)
+	}
+}
 
 // refusesForRoom reports whether the encoded command body must be rejected because disks are full. While a quorum has
 // space, commands are normally accepted: a leader without space transfers leadership (hand_over.go), and a follower
@@ -39,10 +63,13 @@ func (c *Core) setLow(low bool) {
 // shortOfRoom).
 func (c *Core) noteRefused() { c.handOver.refusedUntil = c.now + uint64(c.cfg.ElectionTicks) }
 
+// deletionsEndBytes is the part of the WAL's reserve that is left for the compaction that follows the last deletion.
+const deletionsEndBytes = 256 << 10
+
 // allowedOnFullDisk reports whether a command is accepted while disks are full. Alarms, lease
 // revocations, compactions and member attributes always are, because they free space or inform
 // operators. Other commands that add no data are accepted until the WAL has only a quarter of a segment
-// left.
+// left. A plain deletion is accepted for longer, because it may be the only way to make room for a snapshot.
 func (c *Core) allowedOnFullDisk(encoded []byte) bool {
 	body, err := state.DecodeBody(encoded)
 	if err != nil {
@@ -51,6 +78,10 @@ func (c *Core) allowedOnFullDisk(encoded []byte) bool {
 	switch body.(type) {
 	case *state.AlarmRequest, *state.LeaseRevokeRequest, *state.CompactRequest, *state.MemberAttributesRequest:
 		return true
+	case *mvcc.DeleteRangeRequest:
+		if c.log.stats.BytesLeft-int64(len(encoded)) > deletionsEndBytes {
+			return true
+		}
 	}
 	return state.CheckAlarms(body, true, false) == nil && c.log.stats.BytesLeft > c.cfg.SegmentBytes/4
 }

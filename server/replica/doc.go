@@ -92,7 +92,8 @@
 //
 // A WAL write that finds no space is retried every second. Meanwhile the member
 // acknowledges no entries, but can still vote (full_disk_vote.go). A snapshot that does not
-// fit is abandoned and retried later.
+// fit is abandoned and retried later. A member fits its files to a small disk
+// (disk_budget.go), and deletes what it can spare from a full disk (reclaim.go).
 //
 // A leader whose disk is several times slower than the quorum's also transfers
 // leadership. While the leader's limit on uncommitted entries is reached, commands

@@ -21,10 +21,13 @@ type (
 	// the following are kept for lagging followers:
 	//   - entries in the last Keep bytes of the log, and
 	//   - entries from the index CatchUp on that are in the last CatchUpBytes bytes of the log.
+	//
+	// Room limits all entries before Oldest.
 	compactEvent struct {
 		Meta, Oldest       raft.SnapshotMeta
 		First, CatchUp     raft.Index
 		Keep, CatchUpBytes int64
+		Room               retention
 	}
 	// retireEvent (core → log) reports that the state has been restored from the installed snapshot Last,
 	// so older snapshot files can be deleted.
@@ -36,7 +39,38 @@ type (
 		First    raft.Index
 		Stats    wal.Stats
 		Retained retainedLog
+		Use      walUse
+		Single   bool // Meta is the only snapshot that was kept
 	}
+	// walFullEvent (log → core) reports, about once per second, that the disk has no room for another segment. Refusing
+	// is true if the WAL's reserve is running out too.
+	walFullEvent struct {
+		Use      walUse
+		Refusing bool
+	}
+	// reclaimEvent (core → log) asks to delete files of a full disk without a new snapshot (see reclaim.go). The response
+	// is a reclaimedEvent.
+	reclaimEvent struct {
+		// SnapshotBytes is the space to free and to reserve for a snapshot, or 0 if the space is for the WAL. Incoming is
+		// true if the snapshot comes from the leader.
+		SnapshotBytes int64
+		Incoming      bool
+		// SecondCopy allows giving up the second copy, if that frees at least LeastBytes. OlderBytes is the size of its snapshot.
+		SecondCopy             bool
+		LeastBytes, OlderBytes int64
+	}
+	// reclaimedEvent (log → core) reports whether files were deleted. If so, the log now starts at the index First.
+	reclaimedEvent struct {
+		Freed    bool
+		GaveUp   bool // the second copy is gone
+		Reserved bool // the WAL doesn't grow until a resumeGrowingEvent
+		Newest   raft.SnapshotMeta
+		First    raft.Index
+		Retained retainedLog
+		Use      walUse
+	}
+	// resumeGrowingEvent (core → log) ends the reservation of space for a snapshot.
+	resumeGrowingEvent struct{}
 	// sparesEvent (core → log) sets the maximum number of spare segments.
 	sparesEvent struct{ Max int }
 	// damagedEvent (log → core) reports corrupt data that a new snapshot must replace. If Snapshot is set, that
@@ -139,8 +173,8 @@ type (
 	}
 	// leadEvent (core → apply) reports that this member leads in Term or, if Term is 0, no longer leads.
 	leadEvent struct{ Term raft.Term }
-	// snapshotEvent (core → apply) asks to start a snapshot of the applied state.
-	snapshotEvent struct{}
+	// snapshotEvent (core → apply) asks to start a snapshot of the applied state. Urgent sets Job.Urgent.
+	snapshotEvent struct{ Urgent bool }
 	// continueEvent (apply → apply) triggers the next step of background work (see Apply.workSlice).
 	continueEvent struct{}
 )
@@ -166,6 +200,11 @@ func (OtherDiskEvent) actor() ActorID       { return ToCore }
 func (OutvotedEvent) actor() ActorID        { return ToCore }
 func (e JobDoneEvent) actor() ActorID       { return e.Job.Owner }
 func (DiskSpaceEvent) actor() ActorID       { return ToCore }
+func (NoRoomEvent) actor() ActorID          { return ToCore }
+func (walFullEvent) actor() ActorID         { return ToCore }
+func (reclaimedEvent) actor() ActorID       { return ToCore }
+func (reclaimEvent) actor() ActorID         { return ToLog }
+func (resumeGrowingEvent) actor() ActorID   { return ToLog }
 func (sparesEvent) actor() ActorID          { return ToLog }
 func (retireEvent) actor() ActorID          { return ToLog }
 func (CopiesEvent) actor() ActorID          { return ToLog }

@@ -75,7 +75,7 @@ func (c *Core) readIdleTicks() int {
 }
 
 func (l *Log) idleTicks() int {
-	if !l.marked && l.markTimer.events > 0 {
+	if !l.marked && l.markTimer.events > 0 || l.reclaiming.awaitsTick() {
 		return 0
 	}
 	now := uint64(l.ticks)

@@ -168,7 +168,7 @@ func QueuedIn(events []Event) (q Queued) {
 					q.Reads++
 				}
 			}
-		case FrameEvent, SubmitEvent, renewingEvent, DiskSpaceEvent, CopiesEvent, ReadLocalEvent, WatchOpenEvent, WatchCreateEvent, WatchCancelEvent, WatchProgressEvent, WatchGrantEvent, WatchFinishEvent, WatchCloseEvent:
+		case FrameEvent, SubmitEvent, renewingEvent, DiskSpaceEvent, NoRoomEvent, CopiesEvent, ReadLocalEvent, WatchOpenEvent, WatchCreateEvent, WatchCancelEvent, WatchProgressEvent, WatchGrantEvent, WatchFinishEvent, WatchCloseEvent:
 			q.Outside++
 		default:
 			q.Others++

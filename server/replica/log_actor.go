@@ -27,6 +27,9 @@ type Log struct {
 	marked bool
 	scrub  scrubber
 	pacer  superblockPacer
+	// newest is the snapshot that was loaded at the start, was installed, or for which the WAL was last compacted.
+	newest     raft.SnapshotMeta
+	reclaiming *reclamation
 	// retire removes snapshots that the log no longer depends on.
 	retire func(oldest, newest raft.EntryID) error
 	ticks  int64
@@ -51,6 +54,10 @@ func (l *Log) Step(ev Event, out *Output) {
 		err = l.compact(ev, out)
 	case sparesEvent:
 		l.wal.SetSparesMax(ev.Max)
+	case reclaimEvent:
+		err = l.reclaim(ev, out)
+	case resumeGrowingEvent:
+		l.wal.ResumeGrowing()
 	case promiseEvent:
 		l.promise(ev.Hard)
 	case peerMarksEvent:
@@ -100,6 +107,10 @@ func (l *Log) job(j *wal.Job) Job {
 				out.Fatal = l.duplicate
 			}
 			l.promised(out)
+			if l.low {
+				l.reportLow(out) // end the refusals as soon as a segment is ready
+			}
+			l.reportSpace(out)
 		},
 	}
 }
@@ -128,11 +139,14 @@ func (l *Log) append(out *Output) error {
 		if err := l.wal.Append(l.waiting[0]); err != nil {
 			return unlessFull(err)
 		}
+		if reset := l.waiting[0].Reset; reset != nil {
+			l.newest = *reset
+		}
 		l.waiting = l.waiting[1:]
 	}
 	stats := l.wal.Stats()
 	l.low = l.low || stats.Low
-	out.Events = append(out.Events, PersistedEvent{Write: l.writing, Stats: stats})
+	out.Events = append(out.Events, PersistedEvent{Write: l.writing, Stats: stats, use: l.use()})
 	return nil
 }
 
@@ -208,6 +222,7 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 	// Keep at least the last ev.Keep bytes of the log, so that frequent snapshots under light load don't discard
 	// entries that a briefly absent follower needs.
 	first := min(ev.First, l.wal.NewestFrom(ev.Keep), max(ev.CatchUp, l.wal.NewestFrom(ev.CatchUpBytes)))
+	first = ev.Room.apply(l.wal, first, ev.Oldest.Last.Index+1)
 	// A member that has joined doesn't know the initial configuration, so its snapshot from before the first
 	// configuration entry lists no members. A founding member's WAL refuses that snapshot, and keeps the few entries.
 	memberless := len(ev.Oldest.Config.Config.Members) == 0
@@ -216,11 +231,14 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 	}
 	l.wal.CountFrom(ev.Meta.Last.Index)
 	l.scrub.newest = ev.Meta.Last
+	l.newest = ev.Meta
 	if err := l.retire(ev.Oldest.Last, ev.Meta.Last); err != nil {
 		return err
 	}
 	retained := measureRetained(l.wal, ev.Oldest.Last.Index, ev.Meta.Last.Index)
-	out.Events = append(out.Events, compactedEvent{Meta: ev.Meta, First: first, Stats: l.wal.Stats(), Retained: retained})
+	out.Events = append(out.Events, compactedEvent{
+		Meta: ev.Meta, First: first, Stats: l.wal.Stats(), Retained: retained, Use: l.use(), Single: ev.Oldest.Last == ev.Meta.Last,
+	})
 	return nil
 }
 
@@ -236,6 +254,7 @@ func (l *Log) tick(passed int64, out *Output) error {
 		}
 	}
 	l.scrubNext(out)
+	l.verifyNext(out)
 	if !l.markTimer.due(l.micros, l.cfg.TickMicros) || len(l.waiting) > 0 {
 		return nil
 	}
@@ -247,10 +266,8 @@ func (l *Log) tick(passed int64, out *Output) error {
 // everySecond retries a write that failed for lack of space. It also reports to the core when the WAL's
 // reserved space becomes low or recovers, which the core would otherwise learn only from a write.
 func (l *Log) everySecond(out *Output) error {
-	if low := l.wal.Stats().Low || len(l.waiting) > 0; low != l.low {
-		l.low = low
-		out.Events = append(out.Events, diskLowEvent{Low: low})
-	}
+	l.reportLow(out)
+	l.reportSpace(out)
 	if l.pacer.allows(l.wal.Stats()) {
 		l.wal.Checkpoint()
 	}
@@ -258,4 +275,12 @@ func (l *Log) everySecond(out *Output) error {
 		return nil
 	}
 	return l.append(out)
+}
+
+// reportLow tells the core if the WAL's reserved space has become low, or has recovered.
+func (l *Log) reportLow(out *Output) {
+	if low := l.wal.Stats().Low || len(l.waiting) > 0; low != l.low {
+		l.low = low
+		out.Events = append(out.Events, diskLowEvent{Low: low})
+	}
 }

@@ -59,7 +59,8 @@ func (a *Apply) owe(bytes int, changes int64) {
 // snapshotSignals holds the flags that the apply actor sets for a running snapshot job.
 type snapshotSignals struct {
 	// late is set once clients have written half of the storage quota since the snapshot began. The job then becomes
-	// urgent, because the WAL must keep all of that data until the snapshot finishes.
+	// urgent, because the WAL must keep all of that data until the snapshot finishes. On a small or full disk, late is
+	// set from the start.
 	late atomic.Bool
 	// overtaken is set when a peer's snapshot replaces the state. The job then aborts, rather than keep the
 	// old state in memory to write an obsolete file.

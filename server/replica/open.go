@@ -74,6 +74,9 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 		}
 	}
 	log, rec, err := wal.Open(options)
+	if err != nil && unlessFull(err) == nil && removeUnfinished(cfg) {
+		log, rec, err = wal.Open(options)
+	}
 	if damage := err; onlyEntriesCorrupt(damage) {
 		if covered, failed := coverDamage(cfg, options); !covered {
 			err = cmp.Or(failed, damage)
@@ -128,7 +131,11 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 		sessions: newWatchSessions(), pending: newPending(), replay: replay{last: rec.Last},
 		open: r.loadState, snapshot: r.snapshotJob, verdict: &r.verdict,
 	}
-	meta, bytes, err := r.restoreNewest(rec)
+	infos, err := dir.List()
+	if err != nil {
+		return nil, err
+	}
+	meta, bytes, err := r.restoreNewest(rec, infos)
 	if err != nil {
 		return nil, err
 	}
@@ -145,16 +152,17 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 		return nil, err
 	}
 	log.CountFrom(meta.Last.Index)
-	r.Log = &Log{cfg: cfg, wal: log, retire: r.retire, scrub: newScrubber(&cfg, dir, rec, meta.Last)}
+	r.Log = &Log{cfg: cfg, wal: log, newest: meta, retire: r.retire, scrub: newScrubber(&cfg, dir, rec, meta.Last)}
 	r.Core = &Core{
-		cfg: cfg, node: node, origin: origin, applied: meta.Last.Index, pendingFrom: 1,
+		cfg: cfg, node: node, origin: origin, applied: meta.Last.Index, delivered: meta.Last.Index, pendingFrom: 1,
 		applyCredit: cfg.ApplyBytesMax,
 		verdict:     &r.verdict,
 		snaps:       snapshots{newest: meta, bytes: bytes, recoveredFrom: rec.Snapshot.Last.Index, replayTo: node.Commit()},
 	}
 	r.Core.log.stats = log.Stats()
 	r.Core.snaps.retained = measureRetained(log, rec.Snapshot.Last.Index, meta.Last.Index)
-	r.Core.snaps.stateBytes = r.Apply.state.Bytes()
+	r.Core.log.use = r.Log.use()
+	r.Core.snaps.measureFiles(infos, r.Apply.state.Bytes())
 	return r, r.Core.openGate()
 }
 
@@ -165,11 +173,7 @@ func hubOptions(cfg *Config) mvcc.HubOptions {
 // restoreNewest loads the state from the newest intact snapshot from which the log can be replayed without a gap. It
 // returns the snapshot's metadata and file size. If there is no such snapshot, it starts from the empty state, provided
 // that the log starts at index 1.
-func (r *Replica) restoreNewest(rec *wal.Recovered) (meta raft.SnapshotMeta, bytes int64, err error) {
-	infos, err := r.dir.List()
-	if err != nil {
-		return meta, 0, err
-	}
+func (r *Replica) restoreNewest(rec *wal.Recovered, infos []snapshot.Info) (meta raft.SnapshotMeta, bytes int64, err error) {
 	for _, info := range usableSnapshots(rec, infos) {
 		s, meta, err := r.loadState(info.Last)
 		if err == nil {
@@ -279,6 +283,9 @@ func (r *Replica) Actor(id ActorID) Actor {
 func (r *Replica) Close() error {
 	if reading := r.Log.scrub.pass.reading; reading != nil {
 		reading.Close()
+	}
+	if c := r.Log.reclaiming; c != nil && c.reading != nil {
+		c.reading.Close()
 	}
 	return r.Log.wal.Close()
 }

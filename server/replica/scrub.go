@@ -127,17 +127,18 @@ func (s *scrubber) snapshots() (list []raft.EntryID) {
 	return append(list, s.newest)
 }
 
-// scrubbed reports the corruption, if any, that the finished scrub of a file has found.
-func (l *Log) scrubbed(file fileScrub, out *Output) {
+// scrubbed reports the corruption, if any, that the finished scrub of a file has found. It returns true if there is none.
+func (l *Log) scrubbed(file fileScrub, out *Output) (intact bool) {
 	switch file := file.(type) {
 	case *wal.Scrub:
 		if damage := (*wal.CorruptError)(nil); errors.As(l.wal.Scrubbed(file), &damage) {
 			l.damaged(damage, out)
+			return false
 		}
 	case *snapshot.Scrub:
 		last := file.Last()
 		if file.Err() == nil || errors.Is(file.Err(), vfs.ErrNotExist) && last != l.scrub.newest {
-			return // intact, or obsolete and deleted in the meantime
+			return file.Err() == nil // intact, or obsolete and deleted in the meantime
 		}
 		found := Damage{File: snapshot.FileName(last), What: file.Err().Error()}
 		if damage := (*snapshot.CorruptError)(nil); errors.As(file.Err(), &damage) {
@@ -145,7 +146,9 @@ func (l *Log) scrubbed(file fileScrub, out *Output) {
 		}
 		out.Damage = append(out.Damage, found)
 		out.Events = append(out.Events, damagedEvent{Snapshot: last})
+		return false
 	}
+	return true
 }
 
 // damaged reports WAL corruption to the driver and the core, unless the same corruption was already reported during

@@ -15,8 +15,8 @@ import (
 //	older snapshot          newest snapshot         next snapshot begins    ... and is durable
 //	      ├──────── T ────────────┼────────── T ────────────┼──── up to half the quota ────┤
 //
-// The interval is at least intervalMin, on any disk. A snapshot is deferred until T = S only while the disk budget
-// and the disk itself have room for that much WAL (see walRoom). A load of bulk values can defer a snapshot
+// The interval is at least intervalMin, unless the disk is too small (disk_budget.go). A snapshot is deferred until T = S
+// only while Config.DiskBudgetBytes and the disk itself have room for that much WAL (see walRoom). A load of bulk values can defer a snapshot
 // for another minute (see awaitsBulkLoad).
 
 // schedule is the core's state for deciding when a snapshot is due and how many spare segments the WAL keeps.
@@ -217,6 +217,7 @@ func (s *snapshots) adjustSpares(c *Core, out *Output) {
 	}
 	interval = min(interval, s.intervalMax(c))
 	spares := max(int((interval+interval/8)/c.cfg.SegmentBytes)+2, wal.SparesDefault)
+	spares = min(spares, s.sparesRoom(c))
 	if spares != cmp.Or(s.spares, wal.SparesDefault) {
 		s.spares = spares
 		out.Events = append(out.Events, sparesEvent{Max: spares})

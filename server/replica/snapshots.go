@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -24,7 +25,10 @@ type snapshots struct {
 	// is no snapshot yet.
 	newest raft.SnapshotMeta
 	bytes  int64 // size of newest
-	damage snapshotDamage
+	// olderBytes is the size of the snapshots before newest. newestStateBytes is the size of the state in newest, and
+	// begunStateBytes that in the snapshot that was begun last, both as the quota counts them.
+	olderBytes, newestStateBytes, begunStateBytes int64
+	damage                                        snapshotDamage
 	// recoveredFrom is the index of the snapshot that the WAL named as its base at startup, normally the older of the
 	// two retained snapshots. It exceeds newest's index only if both of those snapshots were corrupt, so that
 	// recovery started from an even earlier state.
@@ -39,11 +43,12 @@ type snapshots struct {
 	// installed is the last entry of a peer's snapshot that Raft has accepted, but that the apply actor may not have
 	// loaded yet. It is zero if there is no such snapshot.
 	installed raft.EntryID
-	// compacting is true while the log actor compacts the WAL.
+	// compacting is true while the log actor compacts the WAL, or handles a reclaimEvent.
 	compacting bool
 	// notBefore is the tick of the next attempt after a snapshot failed for lack of space.
 	notBefore uint64
 	schedule
+	shortage
 	// outgoing lists the snapshots that are being sent, or were recently sent, to followers.
 	outgoing []outgoingSnapshot
 }
@@ -73,6 +78,18 @@ type writtenSnapshot struct {
 	bytes int64
 }
 
+// measureFiles records the sizes of the snapshots and the state that a start has found.
+func (s *snapshots) measureFiles(infos []snapshot.Info, stateBytes int64) {
+	s.stateBytes = stateBytes
+	s.newestStateBytes = stateBytes
+	for _, info := range infos {
+		if info.Last.Index < s.newest.Last.Index {
+			s.olderBytes += info.Size
+		}
+	}
+	s.single = s.recoveredFrom > 0 && s.olderBytes == 0
+}
+
 // maybeBegin compacts the WAL if a new snapshot is ready, and starts a snapshot if the log has grown
 // enough or corruption has been found.
 func (s *snapshots) maybeBegin(c *Core, out *Output) {
@@ -84,43 +101,62 @@ func (s *snapshots) maybeBegin(c *Core, out *Output) {
 		s.ready = nil // a newer snapshot from a peer has replaced the log
 	}
 	if s.ready != nil && !s.compacting && c.node.PersistedIndex() >= s.ready.meta.Last.Index {
-		s.compacting = true
-		s.adjustSpares(c, out)
-		ev := compactEvent{Meta: s.ready.meta, Oldest: s.newest, First: s.keepFrom(c), Keep: 8 * s.quietLog(c)}
-		ev.CatchUp, ev.CatchUpBytes = s.catchUp(c)
-		if s.newest.Last.Index < s.recoveredFrom || s.needsRepair() {
-			ev.Oldest = s.ready.meta // the previous snapshot is unusable, so keep only the new one
-		}
-		if s.damage.found() {
-			ev.Keep = 0 // the compaction must discard the corrupt entries
-		}
-		out.Events = append(out.Events, ev)
+		s.compact(c, out)
 	}
-	if s.writing || s.ready != nil || c.now < s.notBefore {
+	if !s.idle() || c.now < s.notBefore {
 		return
 	}
 	if s.repairDue(c.applied) {
-		s.writing, s.damage.wanted = true, false
-		out.Events = append(out.Events, snapshotEvent{})
+		s.damage.wanted = false
+		s.begin(c, out)
 		return
 	}
 	if c.applied <= max(s.newest.Last.Index, s.recoveredFrom) {
 		return
 	}
-	if !s.worthwhile(c) || !s.due(c) {
+	if !s.worthwhile(c) || !s.mayRetry(c) || !s.due(c) && !s.dueForSpace(c) {
 		return
 	}
 	if s.calm {
 		s.calmSnapshot = c.moment()
 	}
+	s.begin(c, out)
+}
+
+// begin asks the apply actor for a snapshot.
+func (s *snapshots) begin(c *Core, out *Output) {
 	s.writing = true
-	out.Events = append(out.Events, snapshotEvent{})
+	s.begunStateBytes = s.stateBytes
+	if s.sparesRoom(c) < cmp.Or(s.spares, wal.SparesDefault) {
+		s.adjustSpares(c, out)
+	}
+	out.Events = append(out.Events, snapshotEvent{Urgent: s.full || s.reserved || s.cramped(c)})
+}
+
+// compact asks the log actor to compact the WAL for the snapshot that is ready.
+func (s *snapshots) compact(c *Core, out *Output) {
+	s.compacting = true
+	s.adjustSpares(c, out)
+	ev := compactEvent{Meta: s.ready.meta, Oldest: s.newest, First: s.keepFrom(c), Keep: 8 * s.quietLog(c)}
+	ev.Room = s.retention(c, ev.First)
+	ev.CatchUp, ev.CatchUpBytes = s.catchUp(c)
+	if s.newest.Last.Index < s.recoveredFrom || s.needsRepair() {
+		ev.Oldest = s.ready.meta // the previous snapshot is unusable, so keep only the new one
+	}
+	if s.damage.found() {
+		ev.Keep = 0 // the compaction must discard the corrupt entries
+	}
+	out.Events = append(out.Events, ev)
 }
 
 // worthwhile reports whether startup replay has finished, and a snapshot would cover at least half of
 // the entries since the last snapshot. During replay the state machine lags far behind the log, so a
-// snapshot would free little log and would delay clients further.
+// snapshot would free little log and would delay clients further. On a full disk the other entries may be unable
+// to commit, so it suffices that the state machine has caught up.
 func (s *snapshots) worthwhile(c *Core) bool {
+	if (s.full || s.reserved) && c.applied >= s.replayTo && !c.applying() {
+		return true
+	}
 	return c.applied >= s.replayTo && c.node.PersistedIndex()+s.newest.Last.Index <= 2*c.applied
 }
 
@@ -172,9 +208,12 @@ func (c *Core) snapshotRetryTicks() uint64 { return uint64(5 * c.cfg.ElectionTic
 func (c *Core) snapshotWritten(meta raft.SnapshotMeta, bytes int64, err error, out *Output) {
 	s := &c.snaps
 	s.writing, s.noSpace = false, errors.Is(err, vfs.ErrNoSpace)
+	if err == nil {
+		s.failures = snapshotFailures{}
+	}
 	switch {
 	case s.noSpace:
-		s.notBefore = c.now + c.snapshotRetryTicks()
+		s.noteFailure(c, bytes)
 		s.adjustSpares(c, out)
 	case err != nil:
 		out.Fatal = fmt.Errorf("%w: write a snapshot: %w", wal.ErrFailed, err)
@@ -192,10 +231,14 @@ func (c *Core) snapshotWritten(meta raft.SnapshotMeta, bytes int64, err error, o
 func (c *Core) compacted(ev compactedEvent, out *Output) {
 	s := &c.snaps
 	s.compacting, c.log.stats = false, ev.Stats
+	c.log.use = ev.Use
+	s.full = false
 	if s.ready != nil && s.ready.meta.Last == ev.Meta.Last {
 		// A file that has replaced the newest snapshot under the same name may have been found unreadable since.
 		s.damage.unreadable = s.damage.unreadable && ev.Meta.Last == s.newest.Last
+		s.replaceOlder(ev.Single)
 		s.newest, s.bytes = ev.Meta, s.ready.bytes
+		s.newestStateBytes = s.begunStateBytes
 		s.ready = nil
 		s.retained, s.bulkDeadline = ev.Retained, 0
 	}
@@ -203,10 +246,23 @@ func (c *Core) compacted(ev compactedEvent, out *Output) {
 	s.heal(ev.First, out)
 }
 
+// replaceOlder records that the newest snapshot becomes the older snapshot, or is deleted if only a single one is kept.
+func (s *snapshots) replaceOlder(single bool) {
+	s.single = single
+	s.gaveUp = s.gaveUp && single
+	s.olderBytes = s.bytes
+	if single {
+		s.olderBytes = 0
+	}
+}
+
 // restored records that a peer's snapshot has replaced the log and the state.
 func (s *snapshots) restored(meta raft.SnapshotMeta, out *Output) {
 	s.newest, s.bytes, s.ready, s.installed = meta, s.arrived, nil, meta.Last
 	s.retained, s.bulkDeadline = retainedLog{}, 0
+	s.replaceOlder(true)
+	s.full = false
+	s.incomingFailed = false
 	// Forget all known corruption: installing the snapshot discards the whole log, including later entries.
 	s.damage = snapshotDamage{places: s.damage.places}
 	s.heal(meta.Last.Index+1, out)
@@ -221,6 +277,7 @@ func (s *snapshots) retireAfterRestore(applied raft.Index, out *Output) {
 	}
 	out.Events = append(out.Events, retireEvent{Last: s.installed})
 	s.installed = raft.EntryID{}
+	s.newestStateBytes = s.stateBytes
 }
 
 // snapshotArrived passes a snapshot received from a peer to Raft, which decides whether to install it.

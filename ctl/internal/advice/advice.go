@@ -51,7 +51,8 @@ var ByCode = map[reason.Code]string{
 		"\nif a peer reports that it was first started alone: keep this member's data, and follow the advice for that peer",
 	reason.Refused:     "fix what the member reports, and start more of the other members",
 	reason.DiskStalled: "stop no other member, because this one completes no quorum; check the disk: holdfast bench fsync measures its latency",
-	reason.DiskFull:    "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps",
+	reason.DiskFull: "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps. If the member's own data fills the disk, " +
+		"delete keys and run holdfast compaction REVISION, or enlarge the volume",
 	reason.MemoryFull: "delete keys and run holdfast compaction REVISION, or raise the memory limit of the members that are full; writes resume automatically" +
 		"\nif a member with enough memory is down: start it, so that a quorum has memory",
 	reason.DataDirRemoved: "if a quorum of the others is healthy: restart the member, and it rejoins" +
@@ -85,6 +86,7 @@ var ByCode = map[reason.Code]string{
 	reason.ForceFlagIgnored:    "remove --force-new-cluster from the member's flags, variables and configuration file",
 	reason.NoLineage:           "start all members, and upgrade those that run an older release",
 	reason.SetAsideData:        "on its machine, holdfast set-aside list DIR shows the data; holdfast set-aside delete DIR deletes it once you know that the cluster lacks nothing",
+	reason.NoSecondCopy:        "the next snapshot restores the copy, after a write. If the warning stays or returns, enlarge the volume, or delete keys and compact",
 	reason.BootstrappedAlone: "to keep this member's data: holdfast member add for each other member, which must start with an empty data directory" +
 		"\nto join the others instead: stop the member and run " + SetAside + "\nif the member is meant to be alone: remove the others from --initial-cluster",
 

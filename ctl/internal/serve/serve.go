@@ -130,7 +130,8 @@ func start(cfg server.Config, status *startStatus) (*server.Server, error) {
 	}
 	switch dir := cmp.Or(cfg.WALDir, cfg.DataDir, cfg.Name+".etcd"); {
 	case errors.Is(err, wal.ErrNoSpace):
-		err = fmt.Errorf("the disk holding %s is full: free some space and restart the member (%w)", dir, err)
+		err = fmt.Errorf("the disk holding %s is full: free some space and restart the member. If the member's own files fill the volume, "+
+			"enlarge the volume by 64 MiB, and delete none of those files (%w)", dir, err)
 	case errors.Is(err, fs.ErrPermission) && strings.Contains(err.Error(), dir):
 		err = fmt.Errorf("this user cannot access all files in %s, for example because the member once ran as root; fix the ownership: chown -R USER %s (%w)", dir, cli.Quoted(dir), err)
 	case errors.Is(err, disk.ErrLocked):

@@ -100,6 +100,8 @@ const (
 	TLSReloadFailed Code = "tls-reload-failed"
 	// BootstrappedAlone: the member has always been a cluster of its own, although --initial-cluster lists others.
 	BootstrappedAlone Code = "bootstrapped-alone"
+	// NoSecondCopy: disk space is short, and the member has no older snapshot to fall back to.
+	NoSecondCopy Code = "no-second-copy"
 )
 
 var (
@@ -110,7 +112,7 @@ var (
 	}
 	warnings = []Code{
 		PeerOtherLineage, PeerHistoryConflict, ForceFlagIgnored, DisksReverted, NoLineage, SetAsideData,
-		CertificateExpires, CertificateExpired, CertificateUnusable, TLSReloadFailed, BootstrappedAlone,
+		CertificateExpires, CertificateExpired, CertificateUnusable, TLSReloadFailed, BootstrappedAlone, NoSecondCopy,
 	}
 )
 

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/tcp"
@@ -26,7 +27,7 @@ func (m *Member) Report() reason.Report {
 		Member: optionalID(st.Member), Cluster: optionalID(st.Cluster), Lineage: optionalID(st.Lineage),
 		Leader: optionalID(uint64(st.Raft.Leader)), Learner: st.Learner,
 		Term: uint64(st.Raft.Term), Index: uint64(st.Raft.Commit), Applied: st.Applied, Revision: st.Revision, Bytes: st.Bytes,
-		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st), m.bootstrapConditions(&st)),
+		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st), m.bootstrapConditions(&st), m.copyConditions()),
 	}
 	report.OpenPeerURLs, report.LeaderChange, report.Pause = m.auth.openPeerURLs, m.driver.leaders.report(), m.driver.pauses.report()
 	// Don't use AllAlarms: it converts alarms to etcd's kinds, which turns state.AlarmConflict into CORRUPT.
@@ -100,13 +101,25 @@ func (m *Member) diskConditions(st *api.Status) []reason.Condition {
 	return newCondition(reason.DiskFull, "the disk is full: no space for %s", needed)
 }
 
+// copyConditions returns a warning while the member lacks its second copy for want of disk space.
+func (m *Member) copyConditions() []reason.Condition {
+	if !m.published.secondCopyMissing.Load() {
+		return nil
+	}
+	return newCondition(reason.NoSecondCopy, "disk space is short, so %s has only one snapshot, and no older copy to fall back to", m.set.DataDir)
+}
+
 const freeSpaceAdvice = "free some space, or delete set-aside data with holdfast set-aside delete DIR"
 
 // snapshotFailed is called when receiving the leader's snapshot at index has failed with err. If the cause is a
-// full disk, snapshotFailed logs a warning and records the index. The health report then shows a full disk until
-// this member has applied that index.
-func (d *driver) snapshotFailed(index raft.Index, err error) {
-	if errors.Is(err, disk.ErrNoSpace) && d.noRoomForSnapshot.Swap(uint64(index)) != uint64(index) {
+// full disk, snapshotFailed tells the replica, logs a warning and records the index. The health report then shows a full
+// disk until this member has applied that index.
+func (d *driver) snapshotFailed(index raft.Index, missingBytes int64, err error) {
+	if !errors.Is(err, disk.ErrNoSpace) {
+		return
+	}
+	d.post(replica.NoRoomEvent{MissingBytes: missingBytes})
+	if d.noRoomForSnapshot.Swap(uint64(index)) != uint64(index) {
 		d.log.Warn("the disk is full: no space for the leader's snapshot", "action", freeSpaceAdvice)
 	}
 }

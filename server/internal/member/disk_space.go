@@ -26,12 +26,34 @@ func (m *Member) watchDiskSpace() {
 	}
 }
 
-// reportDiskSpace tells the replica how much disk space it can use. The replica defers snapshots only while there is
-// room for the longer WAL.
+// reportDiskSpace tells the replica how much disk space it can use. The replica fits its WAL and snapshots into
+// that space.
 func (m *Member) reportDiskSpace() {
 	if m.set.Seams.FS == nil {
-		m.driver.post(replica.DiskSpaceEvent{Bytes: diskSpace(m.set.DataDir, m.logDir(), platform.FreeBytes)})
+		m.driver.post(replica.DiskSpaceEvent{Bytes: diskSpace(m.set.DataDir, m.logDir(), m.freeSpace.bytes)})
 	}
+}
+
+// freeSpace filters the free space that a file system reports. Some file systems always report none, or an impossible
+// amount.
+type freeSpace struct {
+	measure func(dir string) (int64, bool) // nil means platform.FreeBytes
+	seen    bool                           // the file system has reported some free space
+}
+
+// freeBytesMax is an exbibyte.
+const freeBytesMax = 1 << 60
+
+func (f *freeSpace) bytes(dir string) (free int64, known bool) {
+	if f.measure == nil {
+		f.measure = platform.FreeBytes
+	}
+	free, known = f.measure(dir)
+	if !known || free < 0 {
+		return 0, false
+	}
+	f.seen = f.seen || free > 0
+	return min(free, freeBytesMax), f.seen
 }
 
 // diskSpace returns the bytes that the member's WAL and snapshots can occupy: their current size plus the free space

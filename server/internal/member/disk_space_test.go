@@ -1,6 +1,7 @@
 package member
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"testing"
@@ -27,5 +28,24 @@ func TestDiskSpace(t *testing.T) {
 	}
 	if got := diskSpace(data, log, func(string) (int64, bool) { return 0, false }); got != 0 {
 		t.Errorf("%d bytes, although the free space is unknown", got)
+	}
+}
+
+func TestImplausibleFreeSpaceIsUnknown(t *testing.T) {
+	var reported int64
+	f := freeSpace{measure: func(string) (int64, bool) { return reported, true }}
+	for _, c := range []struct {
+		reported, want int64
+		known          bool
+	}{
+		{0, 0, false}, // a file system without a size
+		{-4096, 0, false},
+		{math.MaxInt64, freeBytesMax, true},
+		{0, 0, true}, // a disk that has filled up
+	} {
+		reported = c.reported
+		if got, known := f.bytes("dir"); got != c.want || known != c.known {
+			t.Errorf("%d bytes reported: got %d, %t; want %d, %t", c.reported, got, known, c.want, c.known)
+		}
 	}
 }

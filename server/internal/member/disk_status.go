@@ -19,7 +19,23 @@ func (m *Member) publishDiskFull() {
 		return
 	}
 	m.log.Warn("the disk is full: no space for another WAL segment; free disk space or compact the history",
-		"dir", m.logDir(), "bytes-left", left, "alarm", "NOSPACE")
+		"dir", m.logDir(), "bytes-left", left, "alarm", "NOSPACE",
+		"action", "if the member doesn't recover by itself, delete keys and compact the history, or enlarge the volume")
+}
+
+// publishSecondCopy records for other goroutines whether the member lacks its second copy for want of disk space, and
+// logs each change. The caller must be running the core actor.
+func (m *Member) publishSecondCopy() {
+	missing := m.replica.Core.SecondCopyMissing()
+	if m.published.secondCopyMissing.Load() == missing {
+		return
+	}
+	m.published.secondCopyMissing.Store(missing)
+	if missing {
+		m.log.Warn("disk space is short: this member has no second copy of its data until its next snapshot", "dir", m.set.DataDir)
+		return
+	}
+	m.log.Info("the disk has room for the second copy again", "dir", m.set.DataDir)
 }
 
 // publishHandOver logs a leadership transfer that the core (Raft) actor reports in its output. It also records for

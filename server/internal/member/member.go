@@ -23,6 +23,8 @@ import (
 // read. Its methods turn calls into requests for the actors, and wait for the responses. A request has no
 // goroutine, timer or queue of its own.
 type Member struct {
+	freeSpace freeSpace // only for reportDiskSpace
+
 	set     *settings.Settings
 	log     *slog.Logger
 	metrics *metrics.Metrics

@@ -82,12 +82,12 @@ func (h *peerHandler) OnSnapshot(from raft.NodeID, incarnation raft.Incarnation,
 	r, err := h.driver.replica.ReceiveSnapshot(snapshot.Incoming{Last: offer.Meta.Last, Size: offer.Size, Digest: offer.File})
 	if err != nil {
 		h.receiving.Unlock()
-		h.driver.snapshotFailed(offer.Meta.Last.Index, err)
+		h.driver.snapshotFailed(offer.Meta.Last.Index, offer.Size, err)
 		h.driver.log.Warn("cannot receive a snapshot", "peer", from.String(), "error", err)
 		return nil, err
 	}
 	h.driver.log.Info("receiving snapshot", "peer", from.String(), "last", offer.Meta.Last.String(), "bytes", offer.Size, "offset", r.Offset())
-	return &incomingSnapshot{handler: h, from: from, incarnation: incarnation, term: offer.Term, index: offer.Meta.Last.Index, receiver: r, done: h.driver.metrics.ReceivingSnapshot()}, nil
+	return &incomingSnapshot{handler: h, from: from, incarnation: incarnation, term: offer.Term, index: offer.Meta.Last.Index, size: offer.Size, receiver: r, done: h.driver.metrics.ReceivingSnapshot()}, nil
 }
 
 // incomingSnapshot implements tcp.SnapshotSink for one transfer.
@@ -97,6 +97,7 @@ type incomingSnapshot struct {
 	incarnation raft.Incarnation
 	term        raft.Term
 	index       raft.Index
+	size        int64
 	receiver    *snapshot.Receiver
 	done        func() // records the end of the transfer in the metrics
 	finished    bool
@@ -135,7 +136,7 @@ func (s *incomingSnapshot) Commit() error {
 // Abort keeps the bytes received so far, so that the next transfer can resume after them.
 func (s *incomingSnapshot) Abort(err error) {
 	s.handler.driver.log.Warn("snapshot transfer failed", "peer", s.from.String(), "error", err)
-	s.handler.driver.snapshotFailed(s.index, err)
+	s.handler.driver.snapshotFailed(s.index, s.size-s.receiver.Offset(), err)
 	_ = s.receiver.Close() // the next transfer verifies the file anyway
 	s.end()
 }

@@ -14,37 +14,38 @@ import (
 // published holds copies of the replica's state that any goroutine may read. The actors that own the state update
 // the copies after processing events. Response headers, request validation, metrics and health checks read them.
 type published struct {
-	term, applied    atomic.Uint64
-	revision, bytes  atomic.Int64
-	compactRevision  atomic.Int64
-	keys             atomic.Int64
-	logBytes         atomic.Uint64
-	walWritten       walWritten
-	backupBytes      atomic.Uint64 // written to the temporary files of backups
-	watchers         atomic.Int64
-	watchersBehind   atomic.Int64
-	compactedAt      atomic.Int64  // Unix time of the last compaction, or 0 if none since the start
-	leasesExpired    atomic.Uint64 // leases that expired while this member was the leader
-	compactionLogged int64         // revision of the last compaction logged as finished; apply actor only
-	noSpace          atomic.Bool
-	corrupt          atomic.Bool
-	dataDirRemoved   atomic.Pointer[dataDirLoss]
-	backupSpilled    atomic.Bool // a backup has a temporary file; see spillingBackup
-	diskFull         atomic.Bool
-	memory           atomic.Pointer[memguard.State]
-	scrubbedBytes    atomic.Int64
-	scrubPasses      atomic.Int64
-	logMarks         atomic.Uint64
-	writeTicks       atomic.Uint64 // duration of the WAL write in progress, in ticks
-	slowWriteLogged  bool          // for the write in progress; core actor only
-	lagTicks         uint64        // as last counted in the metrics; core actor only
-	stranding        atomic.Pointer[stranding]
-	snapshot         atomic.Pointer[raft.EntryID] // last entry that the newest snapshot covers
-	raft             atomic.Pointer[raft.Status]
-	alarms           atomic.Pointer[[]state.Alarm]
-	roster           atomic.Pointer[roster]
-	learner          atomic.Bool
-	stateHashes      atomic.Pointer[[]replica.StateHash]
+	term, applied     atomic.Uint64
+	revision, bytes   atomic.Int64
+	compactRevision   atomic.Int64
+	keys              atomic.Int64
+	logBytes          atomic.Uint64
+	walWritten        walWritten
+	backupBytes       atomic.Uint64 // written to the temporary files of backups
+	watchers          atomic.Int64
+	watchersBehind    atomic.Int64
+	compactedAt       atomic.Int64  // Unix time of the last compaction, or 0 if none since the start
+	leasesExpired     atomic.Uint64 // leases that expired while this member was the leader
+	compactionLogged  int64         // revision of the last compaction logged as finished; apply actor only
+	noSpace           atomic.Bool
+	corrupt           atomic.Bool
+	dataDirRemoved    atomic.Pointer[dataDirLoss]
+	backupSpilled     atomic.Bool // a backup has a temporary file; see spillingBackup
+	diskFull          atomic.Bool
+	secondCopyMissing atomic.Bool
+	memory            atomic.Pointer[memguard.State]
+	scrubbedBytes     atomic.Int64
+	scrubPasses       atomic.Int64
+	logMarks          atomic.Uint64
+	writeTicks        atomic.Uint64 // duration of the WAL write in progress, in ticks
+	slowWriteLogged   bool          // for the write in progress; core actor only
+	lagTicks          uint64        // as last counted in the metrics; core actor only
+	stranding         atomic.Pointer[stranding]
+	snapshot          atomic.Pointer[raft.EntryID] // last entry that the newest snapshot covers
+	raft              atomic.Pointer[raft.Status]
+	alarms            atomic.Pointer[[]state.Alarm]
+	roster            atomic.Pointer[roster]
+	learner           atomic.Bool
+	stateHashes       atomic.Pointer[[]replica.StateHash]
 	// stateAgreed is the last log index at which this member's state hash matched that of a majority.
 	stateAgreed     atomic.Uint64
 	stateDiffers    atomic.Bool               // the members' state hashes differ, and none has a majority

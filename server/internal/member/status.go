@@ -36,6 +36,7 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 			m.log.Error("the batching policy returned an invalid decision; such decisions are ignored", "error", out.PolicyError.Error())
 		}
 		m.publishHandOver(out)
+		m.publishSecondCopy()
 		m.publishStranded()
 		m.publishDamage(out)
 	case replica.ToLog:

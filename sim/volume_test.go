@@ -1,0 +1,36 @@
+package sim
+
+import (
+	"testing"
+
+)
+
+const hiddenQuota = `
+nodes 1
+set Replica.SegmentBytes 16384
+expect leader
+volume 1 size 270000 unreported
+load put rate 100/s size 20
+wait 2s
+load off
+`
+
+func TestMemberFreesItsVolume(t *testing.T) {
+	wantScenarioPasses(t, hiddenQuota+"expect count jobs-snapshot >= 2\n")
+}
+
+// A seed's volumes are actions. A scenario that takes its settings from that seed has none.
+func TestOnlySeedsDrawVolumes(t *testing.T) {
+	const seed = 25
+	r := Run(Options{Seed: seed, Chaos: second})
+	if r.Failure != nil || r.Count["small volumes checked"] != 1 {
+		t.Errorf("seed: %v, %d checks", r.Failure, r.Count["small volumes checked"])
+	}
+	s, err := ParseScenario("swarm\nseed 25\nwait 1s\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := Run(Options{Scenario: s}); r.Failure != nil || r.Count["small volumes checked"] != 0 {
+		t.Errorf("scenario: %v, %d checks", r.Failure, r.Count["small volumes checked"])
+	}
+}
