@@ -146,7 +146,7 @@ func TestSparesYieldToGrowingState(t *testing.T) {
 // half of the data's size during each snapshot.
 func BenchmarkSmallestVolume(b *testing.B) {
 	const step, value = 8 << 20, 32 << 10
-	for _, data := range []int64{10 << 20, 50 << 20, 200 << 20} {
+	for _, data := range []int64{10 << 20, 50 << 20} {
 		fills := func(volume int64) bool {
 			m := newMetered(b, 1, volume, func(cfg *Config) {
 				d := DefaultConfig()
@@ -170,5 +170,19 @@ func BenchmarkSmallestVolume(b *testing.B) {
 			steps := sort.Search(int((2*data+128<<20)/step), func(i int) bool { return !fills((least + int64(i)) * step) })
 			b.ReportMetric(float64((least+int64(steps))*step>>20), "volume-MiB")
 		})
+	}
+}
+
+// Even the usual four spares must go if the disk shrinks so far that they would take a snapshot's room.
+func TestSparesYieldToShrinkingDisk(t *testing.T) {
+	m := newMetered(t, 1, largeDisk, nil)
+	m.grow(256 << 10)
+	m.churn(2*scaledLogMin + scaledLogMin/8)
+	before := m.files(".spare")
+	m.still = BeginsSnapshot
+	m.queue = append(m.queue, DiskSpaceEvent{Bytes: m.fs.Used() - int64(before)*64<<10})
+	m.c.settle()
+	if after := m.files(".spare"); before < 4 || after > 1 {
+		t.Errorf("%d spares, then %d", before, after)
 	}
 }

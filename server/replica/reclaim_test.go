@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -425,13 +426,16 @@ func TestRoomForLeadersSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.fs.SetSpace(f.fs.Used())
-	f.still = func(ev Event) bool { _, retire := ev.(retireEvent); return retire }
+	f.alter = func(ev Event) Event {
+		names, _ := f.fs.List("/data/snap")
+		if _, failed := ev.(NoRoomEvent); failed && slices.ContainsFunc(names, snapshot.IsUnfinished) {
+			t.Errorf("files after a failed transfer: %v", names)
+		}
+		return ev
+	}
 	m.c.deliver = nil
 	m.c.tick(200)
 	m.c.checkEqual()
-	if names, _ := f.fs.List("/data/snap"); slices.ContainsFunc(names, func(name string) bool { return path.Ext(name) == ".part" }) {
-		t.Errorf("files: %v", names)
-	}
 }
 
 // The older snapshot is smaller than the next, but makes enough room together with the free space.
