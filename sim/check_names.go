@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // nameRecord follows a disk's operations for properties S5 and S6.
@@ -25,6 +26,10 @@ type nameRecord struct {
 	recycled []nameChange
 	// snapshotFailed is set if the latest snapshot job has failed to rename its file.
 	snapshotFailed bool
+	// snapshotsSyncedBy is the last process that has synced the snapshot directory. walWrittenAfterSync is set if that
+	// sync preceded the same process's latest write to the WAL.
+	snapshotsSyncedBy   uint64
+	walWrittenAfterSync bool
 }
 
 // nameChange is the part of an operation that a sync of dir makes durable.
@@ -62,6 +67,9 @@ func (r *nameRecord) note(op disk.Op, err error, life uint64) {
 	switch op.Kind {
 	case disk.OpWrite:
 		r.noteWrite(op, err)
+		if isLog(op) {
+			r.walWrittenAfterSync = r.snapshotsSyncedBy == life
+		}
 	case disk.OpSyncDir:
 		r.noteSyncDir(op, err, life)
 	case disk.OpCreate, disk.OpRename, disk.OpRemove:
@@ -90,6 +98,9 @@ func (r *nameRecord) noteSyncDir(op disk.Op, err error, life uint64) {
 		covered := func(c nameChange) bool { return c.dir == op.Name && c.op.N < op.N }
 		r.unsynced = slices.DeleteFunc(r.unsynced, covered)
 		r.recycled = slices.DeleteFunc(r.recycled, covered)
+		if op.Name == snapDir {
+			r.snapshotsSyncedBy = life
+		}
 	default:
 		for i, c := range r.unsynced {
 			if c.life == life && mayGiveUp(c.op, err) {
@@ -168,7 +179,7 @@ func (c nameChange) String() string {
 }
 
 // checkStartNames checks a start that has succeeded (property S6). Each change of a name must have succeeded, and must
-// have been durable before the next step. So must the name of the snapshot on which the WAL depends.
+// have been durable before the next step.
 func (ck *nodeChecker) checkStartNames() {
 	n, r := ck.n, &ck.names
 	r.noteStep(n.life)
@@ -181,8 +192,23 @@ func (ck *nodeChecker) checkStartNames() {
 		}
 	}
 	r.failed = nil
-	needed := path.Join(snapDir, snapshot.FileName(n.rep.Recovered().Snapshot.Last))
-	if slices.ContainsFunc(r.unsynced, func(c nameChange) bool { return c.op.NewName == needed }) {
+	ck.checkSnapshotsSynced()
+}
+
+// checkSnapshotsSynced checks that a start has synced the snapshot directory before it relied on a snapshot (property S6).
+// A process can't know whether its predecessor has ended between a rename and its sync.
+func (ck *nodeChecker) checkSnapshotsSynced() {
+	n := ck.n
+	recovered := n.rep.Recovered()
+	covered := func(d wal.Damage) bool { return strings.HasSuffix(d.What, "a newer snapshot covers them") }
+	needed := path.Join(snapDir, snapshot.FileName(recovered.Snapshot.Last))
+	switch {
+	case slices.ContainsFunc(recovered.Damage, covered) && !ck.names.walWrittenAfterSync:
+		ck.latent(checkNames, "the start has replaced damaged entries with a snapshot before it synced %s", snapDir)
+	case recovered.First <= 1 || ck.names.snapshotsSyncedBy == n.life:
+	case n.disk.errors == 0:
+		ck.latent(checkNames, "the start has succeeded without a sync of %s, although the WAL depends on a snapshot", snapDir)
+	case slices.ContainsFunc(ck.names.unsynced, func(c nameChange) bool { return c.op.NewName == needed }):
 		ck.checkSnapshotName(needed)
 	}
 }
@@ -191,7 +217,7 @@ func (ck *nodeChecker) checkStartNames() {
 func (ck *nodeChecker) checkSnapshotName(name string) {
 	n := ck.n
 	durable := n.fs.Crash(n.w.cuts.draw.Rand, disk.CrashOptions{DropAll: true})
-	if _, err := durable.SizeOf(name); err != nil && n.rep.Recovered().First > 1 && !n.damage.ever {
+	if _, err := durable.SizeOf(name); err != nil && !n.damage.ever {
 		ck.latent(checkNames, "the start has succeeded, but a power loss could lose %s, on which the WAL depends", name)
 	}
 }

@@ -139,6 +139,11 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
+	if rec.First > 1 {
+		if err := syncSnapshotName(&cfg, meta.Last); err != nil {
+			return nil, err
+		}
+	}
 	r.Apply.beginInterval()
 	r.Apply.state.Store().OnProgress(r.Apply.replay.advance)
 	r.Apply.hub = mvcc.NewHub(r.Apply.state.Store(), hubOptions(&cfg))
@@ -200,6 +205,21 @@ func (r *Replica) restoreNewest(rec *wal.Recovered, infos []snapshot.Info) (meta
 	r.Apply.config = initial.Config
 	r.Apply.state = state.New(r.stateOptions(initial.Config.Config))
 	return initial, 0, nil
+}
+
+// syncSnapshotName makes the name of the loaded snapshot durable, because an earlier process may have ended between the
+// rename and its sync. An error prevents the start only if the snapshot is an unconfirmed copy of a peer's state. A repair
+// may have installed that copy in place of the member's last snapshot, so a power loss could leave no snapshot at all.
+func syncSnapshotName(cfg *Config, last raft.EntryID) error {
+	failed := cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir))
+	if failed == nil {
+		return nil
+	}
+	copied, err := Copied(cfg.FS, cfg.Dir)
+	if err == nil && copied < last.Index {
+		return nil
+	}
+	return fmt.Errorf("replica: sync the snapshot directory: %w", failed)
 }
 
 // usableSnapshots returns the snapshots from which the log can be replayed without a gap, newest first.
