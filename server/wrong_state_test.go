@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -204,6 +205,7 @@ func TestOutvotedMemberDismissesItsClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer backup.Close()
+	c.queueForLock(ctx, 2)
 
 	gate.Lock()
 	resume := sync.OnceFunc(gate.Unlock)
@@ -223,6 +225,7 @@ func TestOutvotedMemberDismissesItsClients(t *testing.T) {
 		leader := uint64(c.members[0].Status().Raft.Leader)
 		return leader != 0 && leader != st.Member
 	})
+	c.await("the deletion of the waiter's key", func() bool { return countKeys(ctx, healthy, "lock/") == 1 })
 	for range 10 {
 		got, err := all.Get(ctx, "key", clientv3.WithSerializable())
 		if err != nil || string(got.Kvs[0].Value) != "right value" {
@@ -248,6 +251,33 @@ func TestOutvotedMemberDismissesItsClients(t *testing.T) {
 		t.Errorf("the member ended with %v", bad.Err())
 	}
 	c.startAgain(2)
+}
+
+// queueForLock acquires the lock "lock", and returns once a second call waits for that lock at member i.
+func (c *cluster) queueForLock(ctx context.Context, i int) {
+	c.t.Helper()
+	holder := c.client(0)
+	if _, err := holder.Put(ctx, "lock/1", ""); err != nil {
+		c.t.Fatal(err)
+	}
+	lease, err := holder.Grant(ctx, 3600)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	locks := v3lockpb.NewLockClient(c.client(i).ActiveConnection())
+	go func() {
+		_, _ = locks.Lock(ctx, &v3lockpb.LockRequest{Name: []byte("lock"), Lease: int64(lease.ID)}) // the call never succeeds
+	}()
+	c.await("the waiter's key at its member", func() bool { return countKeys(ctx, c.client(i), "lock/") == 2 })
+}
+
+// countKeys returns the number of keys with a prefix, or -1 after an error.
+func countKeys(ctx context.Context, client *clientv3.Client, prefix string) int64 {
+	got, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+	if err != nil {
+		return -1
+	}
+	return got.Count
 }
 
 // accepts reports whether a process listens at an HTTP URL.

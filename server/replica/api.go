@@ -502,7 +502,7 @@ type Request struct {
 	// for its turn or for a leader, it fails with that error and is never proposed.
 	Client interface{ Err() error }
 	// Unawaited marks a Write whose outcome nobody needs. A member forwards such a Write even if its own disk keeps it
-	// from learning the outcome.
+	// from learning the outcome, or if the member is outvoted.
 	Unawaited bool
 	// Flow identifies the client of a Write, so that clients can take turns. If Flow is nil, the Write shares a flow
 	// with the member's own commands.

@@ -79,6 +79,7 @@ func (a *Apply) Step(ev Event, out *Output) {
 	if a.discarded {
 		return
 	}
+	a.resignLeases()
 	switch ev := ev.(type) {
 	case TickEvent:
 		a.tick(ev.passed(), out)
@@ -145,6 +146,7 @@ func (a *Apply) Flush(out *Output) {
 	if a.discarded {
 		return
 	}
+	a.resignLeases()
 	a.serveReady(out)
 	a.expireLeases(out)
 	a.hub.Publish(a.emit)

@@ -19,8 +19,7 @@ func divergedError(cfg *Config, at raft.Index) error {
 }
 
 // verdict records that this member is outvoted. From then on, the member's state must not reach a client or a peer,
-// however long the disk delays the exit. The exception is a leader's responses to forwarded requests, until the leader has
-// handed over. The actors share the verdict, so that it overtakes the apply actor's queue.
+// however long the disk delays the exit. The actors share the verdict, so that it overtakes the apply actor's queue.
 type verdict struct{ outvoted atomic.Bool }
 
 // screen returns the reply that a client may get. A write with a withheld result has taken effect, so its error
@@ -35,6 +34,15 @@ func (v *verdict) screen(reply Reply) Reply {
 	return Reply{Err: ErrOutvoted}
 }
 
+// resignLeases ends the lease duties of an outvoted leader, whose state may lack a lease or have a wrong TTL. Followers
+// repeat their lease requests until the next leader responds, and that leader restarts every lease.
+func (a *Apply) resignLeases() {
+	if a.leadTerm != 0 && a.verdict.outvoted.Load() {
+		a.leadTerm = 0
+		a.lessor.follow()
+	}
+}
+
 // outvotedState tracks the shutdown of this member after its state hash was found to differ from the majority's. A
 // leader first transfers leadership, so that clients don't have to wait for an election.
 type outvotedState struct {
@@ -44,8 +52,9 @@ type outvotedState struct {
 }
 
 // outvotedBy begins this member's shutdown after the driver has found that its state hash differs from the
-// majority's. A leader gets two election timeouts to transfer leadership. Until then it still serves the requests that
-// followers forward, because a refusal would stop the healthy majority.
+// majority's. A leader gets two election timeouts to transfer leadership. Until then it still orders the writes and
+// reads that followers forward, because a refusal would stop the healthy majority. Each follower computes their results
+// from its own state.
 func (c *Core) outvotedBy(ev OutvotedEvent) {
 	if c.outvoted.at == 0 {
 		c.verdict.outvoted.Store(true)

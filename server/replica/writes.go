@@ -37,7 +37,7 @@ func (c *Core) submit(r *Request) {
 		c.transfer(r)
 		return
 	}
-	if c.outvoted.at != 0 {
+	if c.outvoted.at != 0 && !r.Unawaited {
 		r.Done(Reply{Err: ErrOutvoted})
 		return
 	}
@@ -183,7 +183,9 @@ func (c *Core) propose(out *Output) {
 	for i := range commands {
 		commands[i].Term = uint64(c.term)
 	}
-	c.callers.confirm(commands, c.applied, c.node.Checkpoint().End.Index+raft.Index(len(commands)))
+	if c.outvoted.at == 0 { // the logins in a wrong state prove nothing
+		c.callers.confirm(commands, c.applied, c.node.Checkpoint().End.Index+raft.Index(len(commands)))
+	}
 	entries := c.entries(commands)
 	first, err := c.node.Propose(entries)
 	if err != nil { // leadership transfer: the commands wait for the new leader or their deadline

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -36,7 +37,26 @@ func serveSnapshot(w http.ResponseWriter, r *http.Request, wanted wal.Wanted, fr
 	last := file.Meta().Last
 	reads.record(r, "snapshot-index", uint64(last.Index), "bytes", file.Size())
 	w.Header().Set(snapshotHeader, fmt.Sprintf("%d %d %d %d", last.Term, last.Index, file.Size(), file.Digest()))
-	_, _ = io.Copy(w, io.NewSectionReader(file, 0, file.Size())) // after an error, the receiver detects the truncated body
+	body := io.Reader(io.NewSectionReader(file, 0, file.Size()))
+	if member, running := from.(interface{ Outvoted() <-chan struct{} }); running {
+		body = trustedReader{body, member.Outvoted()}
+	}
+	_, _ = io.Copy(w, body) // after an error, the receiver detects the truncated body
+}
+
+// trustedReader reads a snapshot until the member's state is found to be wrong.
+type trustedReader struct {
+	file     io.Reader
+	outvoted <-chan struct{}
+}
+
+func (r trustedReader) Read(p []byte) (int, error) {
+	select {
+	case <-r.outvoted:
+		return 0, replica.ErrOutvoted
+	default:
+		return r.file.Read(p)
+	}
 }
 
 // snapshotIdle is how long a transfer may make no progress before the receiver aborts it.
