@@ -63,25 +63,23 @@ func firstContact(p, q *process) time.Duration {
 func (w *world) witnessOf(p *process, lost *entry, at time.Duration) *process {
 	return w.witness(p, p.volume.last, at, func(q *process, row raft.Member) bool {
 		c := q.volume
-		return c.Member == uint64(row.ID) && c.known.lineage == lost.lineage && c.known.includes(lost) && !strangers(p.volume, c)
+		return c.Member == uint64(row.ID) && c.known.lineage == lost.lineage && c.known.includes(lost) && !strangers(p.volume, c, at)
 	})
 }
 
-// strangers reports whether nothing shows that an old disk and a newer disk have a common past: their last common entry
-// precedes the lineage ID and records the old disk, and every disk that the entry records has since been replaced.
-func strangers(old, newer *volume) bool {
+// strangers reports whether nothing showed, at a given time, that an old disk and a newer disk have a common past. Their
+// last common entry precedes the lineage ID and records the old disk. The newer log had since replaced every disk that
+// this entry records, and every disk that the old log recorded at that time.
+func strangers(old, newer *volume, at time.Duration) bool {
 	common := old.last
 	for common != nil && !newer.last.includes(common) {
 		common = common.parent
 	}
-	if common == nil || common.config == nil || common.config.Lineage.ID != 0 {
+	if !common.records(old.Incarnation) || common.config.Lineage.ID != 0 {
 		return false
 	}
-	recorded := func(e *entry, disk raft.Incarnation) bool {
-		return disk != 0 && slices.ContainsFunc(e.config.Members, func(m raft.Member) bool { return m.Incarnation == disk })
-	}
-	kept := func(m raft.Member) bool { return recorded(newer.last, m.Incarnation) }
-	return recorded(common, old.Incarnation) && !slices.ContainsFunc(common.config.Members, kept)
+	theirs := newer.last.before(at)
+	return !common.sharesDisk(theirs) && !old.last.before(at).sharesDisk(theirs)
 }
 
 // divergedAt returns when a leader first extended p's log although the log lacked a committed entry.
