@@ -103,7 +103,8 @@ func (n *Node) springTrap(op disk.Op) disk.Fault {
 	err := disk.ErrIO
 	switch a.Word {
 	case "kill":
-		d.hit, n.killAt = true, &a.Action
+		d.hit = true
+		n.killAt = &a.Action
 		return disk.Fault{Err: disk.ErrStopped}
 	case "crash":
 		d.hit, n.killAt, n.outage = true, nil, a.For

@@ -56,7 +56,8 @@ func (ck *nodeChecker) inspectBefore(op disk.Op, f *disk.Fault) {
 	if !op.Kind.Changes() || ck.n.disk.hit || !ck.n.w.seeksLatentFaults() {
 		return
 	}
-	renames, cuts := op.Kind == disk.OpRename && f.Err == nil, ck.n.w.cuts.due(ck.n, op)
+	renames := op.Kind == disk.OpRename && f.Err == nil
+	cuts := ck.n.w.cuts.due(ck.n, op)
 	if !renames && !cuts {
 		return
 	}

@@ -181,7 +181,8 @@ func (c nameChange) String() string {
 // checkStartNames checks a start that has succeeded (property S6). Each change of a name must have succeeded, and must
 // have been durable before the next step.
 func (ck *nodeChecker) checkStartNames() {
-	n, r := ck.n, &ck.names
+	n := ck.n
+	r := &ck.names
 	r.noteStep(n.life)
 	if r.overtaken.life == n.life {
 		ck.latent(checkNames, "the start has continued and succeeded, but %v", r.overtaken)

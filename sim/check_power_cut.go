@@ -134,10 +134,16 @@ func (ck *nodeChecker) recoverCopy(fs *disk.Mem, d draw) (err error) {
 	}()
 	n := ck.n
 	c := replica.DefaultConfig()
-	c.FS, c.Dir, c.SnapshotBenches = fs, dataDir, &n.w.benches
-	c.Member, c.Cluster, c.Initial = n.id, clusterID, n.initial
-	c.Rand, c.Lineages = d.Rand, true
-	c.SegmentBytes, c.HistoryChunkBytes = n.w.plan.Replica.SegmentBytes, n.w.plan.Replica.HistoryChunkBytes
+	c.FS = fs
+	c.Dir = dataDir
+	c.SnapshotBenches = &n.w.benches
+	c.Member = n.id
+	c.Cluster = clusterID
+	c.Initial = n.initial
+	c.Rand = d.Rand
+	c.Lineages = true
+	c.SegmentBytes = n.w.plan.Replica.SegmentBytes
+	c.HistoryChunkBytes = n.w.plan.Replica.HistoryChunkBytes
 	r, err := replica.Open(c)
 	if err != nil {
 		return err

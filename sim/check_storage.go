@@ -57,7 +57,8 @@ func (ck *nodeChecker) rejoined() {
 	ck.shadow.init()
 	ck.disks.released, n.damage.oldDisk, n.damage.memory = len(ck.disks.lost), nil, memorySound
 	n.disk.unproven = proofThere
-	ck.misled.asked, ck.copied = false, 0
+	ck.misled.asked = false
+	ck.copied = 0
 	n.damage.markRepaired()
 	n.w.count.add("members taken in again")
 }
@@ -416,7 +417,8 @@ func (ck *nodeChecker) checkRewritten(found raft.Status) {
 // checkTailOverruled checks that a repair has kept the uncommitted entries too, unless a committed entry excludes them
 // (property S1). The leader may still count the member's acknowledgement of those entries.
 func (ck *nodeChecker) checkTailOverruled(outcomes []shadow) {
-	node, log := raftOf(ck.n.rep), ck.n.w.oracle.log
+	node := raftOf(ck.n.rep)
+	log := ck.n.w.oracle.log
 	keptOrOverruled := func(o shadow) bool {
 		last := min(o.last(), raft.Index(len(log)))
 		return holdsEntry(node, o.end()) || last > 0 && !o.holds(raft.EntryID{Index: last, Term: log[last-1].term})
@@ -428,7 +430,8 @@ func (ck *nodeChecker) checkTailOverruled(outcomes []shadow) {
 
 // checkOnlyLastWriteLost checks that an undetectable loss of the newest write has cost no earlier entry (property S1).
 func (ck *nodeChecker) checkOnlyLastWriteLost() {
-	if node, before := raftOf(ck.n.rep), ck.n.disk.beforeLoss; !holdsEntry(node, before) {
+	node := raftOf(ck.n.rep)
+	if before := ck.n.disk.beforeLoss; !holdsEntry(node, before) {
 		ck.latent("S1 a lost write costs no earlier entry", "the log ends at %v, but was durable up to %v before the lost write", endOf(node), before)
 	}
 }

@@ -88,7 +88,8 @@ func (s *shadow) write(p *raft.Persist) {
 func (s *shadow) clone() shadow {
 	c := *s
 	c.log = append([]entryDigest(nil), s.log...)
-	c.inflight, c.promises = nil, nil
+	c.inflight = nil
+	c.promises = nil
 	return c
 }
 

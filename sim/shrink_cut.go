@@ -18,7 +18,8 @@ const (
 	fewActions = 4
 	// A search ends after this many consecutive rounds without a shorter script. The first search leaves most runs to
 	// delta debugging, and the last search continues where delta debugging has stopped.
-	firstIdleRounds, lastIdleRounds = 2, 6
+	firstIdleRounds = 2
+	lastIdleRounds  = 6
 )
 
 // roles lists the members before an action: the latest leader, the other voters, and then the learners.
@@ -132,7 +133,9 @@ func (c *cutter) cutPart(partsMax int) bool {
 	n := len(c.actions)
 	for parts := 2; parts <= partsMax; parts *= 2 {
 		for i := range parts {
-			if from, to := i*n/parts, (i+1)*n/parts; from < to && c.cut(from, to) {
+			from := i * n / parts
+			to := (i + 1) * n / parts
+			if from < to && c.cut(from, to) {
 				return true
 			}
 		}

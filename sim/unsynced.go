@@ -28,7 +28,8 @@ func (ck *nodeChecker) notePowerLoss() {
 		}
 	}
 	ck.lostPower = true
-	ck.names.unsynced, ck.names.recycled = nil, nil
+	ck.names.unsynced = nil
+	ck.names.recycled = nil
 }
 
 // loseUnsynced accepts a recovered log that lost unsynced entries in a power loss, and treats the disk as reverted.

@@ -15,7 +15,8 @@ import (
 // failWhen makes each run fail whose script has this verb.
 func failWhen(t *testing.T, verb string) {
 	t.Helper()
-	run, measure := runSimulation, measureSimulation
+	run := runSimulation
+	measure := measureSimulation
 	t.Cleanup(func() { runSimulation, measureSimulation = run, measure })
 	runSimulation, measureSimulation = failingAt(verb, sim.Run), failingAt(verb, sim.Measure)
 }
@@ -156,7 +157,8 @@ func TestSimFaults(t *testing.T) {
 
 // The shrunk file and its replay say where each trap sprang.
 func TestSimShrinkShowsTraps(t *testing.T) {
-	run, measure := runSimulation, measureSimulation
+	run := runSimulation
+	measure := measureSimulation
 	t.Cleanup(func() { runSimulation, measureSimulation = run, measure })
 	runSimulation = func(o sim.Options) sim.Result {
 		r := sim.Run(o)

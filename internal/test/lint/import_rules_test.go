@@ -455,6 +455,8 @@ var rules = map[string]rule{
 		"keeps child processes out of the deterministic simulator"},
 	"internal/laboratory/rebuild": {[]string{"internal/base/platform", "internal/base/procusage", "internal/laboratory/runlimit", "internal/disk/durable"},
 		"takes the sources as a parameter, because the sources would otherwise have to embed themselves"},
+	"internal/laboratory/active": {[]string{"internal/disk", "internal/laboratory/runlimit"},
+		"is compiled into the mutated engine, so it imports no part of that engine"},
 	"internal/laboratory/runlimit": {[]string{"internal/base/platform"},
 		"limits the time and memory of any process"},
 	"internal/laboratory/suspect": {nil,

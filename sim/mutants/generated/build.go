@@ -16,7 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/sim/mutants/generated/active"
+	"github.com/holdfast-db/holdfast/internal/laboratory/active"
 )
 
 // engine lists the mutated packages, each after the packages that it imports.

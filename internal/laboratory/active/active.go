@@ -1,4 +1,5 @@
-// Package active switches one generated mutant on. Only the rewritten copy of the engine imports the package.
+// Package active switches one mutant of sim/mutants/generated on. The rewritten copy of the engine imports the package,
+// which therefore can't be internal to sim.
 //
 // A run reaches a mutant when the mutant would change a value: a dropped guard's condition is true, a shifted
 // comparison has equal operands, a disk call fails, or a dropped sync is called. A run that doesn't reach a
