@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
-// Checks S4 to S7, and parts of S1 and M1, detect latent faults: a loss that a repair would hide, or a loss that only a power failure at the right
+// Checks S4 to S8, and parts of S1 and M1, detect latent faults: a loss that a repair would hide, or a loss that only a power failure at the right
 // moment would cause. The run continues after such a finding, and reports the finding only if no other check fails. A bug
 // that does visible harm is therefore reported by that harm. These checks have their own random stream and perform no
 // operation on a member's disk, so they don't change the run.
@@ -81,9 +81,7 @@ func (ck *nodeChecker) noteOperation(op disk.Op, err error) {
 	ck.names.note(op, err, ck.n.life)
 	ck.noteReaction(op, err)
 	ck.noteCopyMark(op, err)
-	if op.Kind == disk.OpTruncate && err == nil {
-		ck.checkTruncated(op)
-	}
+	ck.checkTruncated(&ck.names, op, err)
 	if ck.n.up {
 		ck.checkSegmentOrder(op, err)
 	} else {

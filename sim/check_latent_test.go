@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"errors"
 	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/failcall"
 )
 
 // must fails the test after an unexpected error of the simulated disk.
@@ -30,6 +32,8 @@ func writeTemporary(t *testing.T, n *Node) (disk.File, error) {
 func failOnce(n *Node, kind disk.OpKind) {
 	n.disk.troubles = append(n.disk.troubles, &trouble{kinds: []disk.OpKind{kind}, part: ".tmp", left: 1, err: disk.ErrIO})
 }
+
+func isCreation(c failcall.Call) bool { return c.Kind == disk.OpCreate }
 
 // highestSource makes the sampler choose no operation for a power cut.
 type highestSource struct{}
@@ -127,6 +131,28 @@ func TestLatentFaults(t *testing.T) {
 		"a segment that is left unsynced": {"S7", func(t *testing.T, n *Node) {
 			n.completed(disk.Op{Kind: disk.OpWrite, Name: "data/1.wal"}, nil)
 			n.completed(disk.Op{Kind: disk.OpWrite, Name: "data/2.wal"}, nil)
+		}},
+		"a start that continues after a failed move of a snapshot": {"S6", func(t *testing.T, n *Node) {
+			move := disk.Op{Kind: disk.OpRename, Name: incomingDir + "/1.snap", NewName: snapDir + "/1.snap"}
+			n.checker.names.note(move, disk.ErrIO, n.life)
+			n.checker.names.note(move, nil, n.life)
+			n.checker.names.unsynced = nil
+			n.checker.checkStartNames()
+		}},
+		"a task that reports its errors": {"", func(t *testing.T, n *Node) {
+			n.checker.tryTask(diskTask{failures: 2, run: func(_ *nodeChecker, fs *failcall.Disk) (any, error) { return fs.List(dataDir) }})
+		}},
+		"a failed listing that is taken for an empty directory": {"S8", func(t *testing.T, n *Node) {
+			n.checker.tryTask(diskTask{failures: 2, run: func(_ *nodeChecker, fs *failcall.Disk) (any, error) {
+				names, _ := fs.List(dataDir)
+				return names, nil
+			}})
+		}},
+		"a task that can't be repeated": {"S8", func(t *testing.T, n *Node) {
+			n.checker.tryTask(diskTask{failures: 1, spares: isCreation, run: func(_ *nodeChecker, fs *failcall.Disk) (any, error) {
+				_, err := fs.Create("data/x")
+				return nil, errors.Join(err, fs.SyncDir(dataDir))
+			}})
 		}},
 		"a term that is not on the disk": {"S7", func(t *testing.T, n *Node) {
 			n.checker.shadow.hard.Term++

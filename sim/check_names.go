@@ -18,7 +18,7 @@ type nameRecord struct {
 	holes map[string]int64
 	// unsynced lists the changes of names on which a member relies, until their directories are synced.
 	unsynced []nameChange
-	// failed lists such changes that have failed, until they are repeated successfully.
+	// failed lists such changes that have failed, until they are repeated successfully (but see movesSnapshot).
 	failed []nameChange
 	// overtaken is the last change that was still unsynced when its start took a further step.
 	overtaken nameChange
@@ -103,12 +103,20 @@ func (r *nameRecord) noteSyncDir(op disk.Op, err error, life uint64) {
 		}
 	default:
 		for i, c := range r.unsynced {
-			if c.life == life && mayGiveUp(c.op, err) {
+			switch {
+			case c.life != life:
+			case mayGiveUp(c.op, err):
 				r.unsynced[i].life = 0
+			case c.dir == op.Name && movesSnapshot(c.op):
+				r.failed = append(r.failed, nameChange{op, op.Name, life})
 			}
 		}
 	}
 }
+
+// movesSnapshot reports whether an operation renames a complete snapshot. An I/O error in such a move must end the start:
+// a second repair would hide that the first has continued without the file.
+func movesSnapshot(op disk.Op) bool { return op.Kind == disk.OpRename && path.Ext(op.Name) == ".snap" }
 
 // mayGiveUp reports whether a start may continue without a change that has met an error. On a full disk it tries another
 // repair, and without its note it sends no request to rejoin.
@@ -127,7 +135,9 @@ func (r *nameRecord) noteChange(op disk.Op, err error, life uint64) {
 			r.unsynced[i].life = life
 		}
 	case err == nil:
-		r.failed = slices.DeleteFunc(r.failed, same)
+		if !movesSnapshot(op) {
+			r.failed = slices.DeleteFunc(r.failed, same)
+		}
 		r.unsynced = append(r.unsynced, reliedChanges(op, life)...)
 		delete(r.holes, op.Name)
 		if isLog(op) && path.Ext(op.NewName) == ".spare" {
@@ -166,9 +176,12 @@ func (ck *nodeChecker) checkRenamed(op disk.Op) {
 }
 
 // checkTruncated checks that a power loss can't give a truncated file its former name as a segment (property S5).
-func (ck *nodeChecker) checkTruncated(op disk.Op) {
-	if i := slices.IndexFunc(ck.names.recycled, func(c nameChange) bool { return c.op.NewName == op.Name }); i >= 0 {
-		ck.latent(checkWhole, "%s is truncated, but %v", op.Name, ck.names.recycled[i])
+func (ck *nodeChecker) checkTruncated(r *nameRecord, op disk.Op, err error) {
+	if op.Kind != disk.OpTruncate || err != nil {
+		return
+	}
+	if i := slices.IndexFunc(r.recycled, func(c nameChange) bool { return c.op.NewName == op.Name }); i >= 0 {
+		ck.latent(checkWhole, "%s is truncated, but %v", op.Name, r.recycled[i])
 	}
 }
 

@@ -97,3 +97,13 @@ func (ck *nodeChecker) noteCopyMark(op disk.Op, err error) {
 		_, _ = fmt.Sscanf(path.Base(op.Name), "copied-%x", &ck.copied) // the engine has formatted the name
 	}
 }
+
+// checkStillCopied checks that equal hashes from before the end of a copied state don't remove the record of that copy.
+func (ck *nodeChecker) checkStillCopied(copied, agreed raft.Index) {
+	if copied <= agreed {
+		return
+	}
+	if left, _ := replica.Copied(ck.n.fs.Clone(), dataDir); left < copied { // the copy has no faults
+		ck.latent("M1 a copied state has no vote", "the state up to %d counts as confirmed by the hashes at %d", copied, agreed)
+	}
+}

@@ -132,6 +132,15 @@ func (ck *nodeChecker) recoverCopy(fs *disk.Mem, d draw) (err error) {
 			err = fmt.Errorf("recovery panics: %v", p)
 		}
 	}()
+	r, err := replica.Open(ck.configOfCopy(fs, d))
+	if err != nil {
+		return err
+	}
+	return ck.compareCopy(r)
+}
+
+// configOfCopy returns the settings with which a check opens the member on a copy of its disk.
+func (ck *nodeChecker) configOfCopy(fs disk.FS, d draw) replica.Config {
 	n := ck.n
 	c := replica.DefaultConfig()
 	c.FS = fs
@@ -144,11 +153,7 @@ func (ck *nodeChecker) recoverCopy(fs *disk.Mem, d draw) (err error) {
 	c.Lineages = true
 	c.SegmentBytes = n.w.plan.Replica.SegmentBytes
 	c.HistoryChunkBytes = n.w.plan.Replica.HistoryChunkBytes
-	r, err := replica.Open(c)
-	if err != nil {
-		return err
-	}
-	return ck.compareCopy(r)
+	return c
 }
 
 func (ck *nodeChecker) compareCopy(r *replica.Replica) error {

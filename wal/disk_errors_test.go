@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"path"
+	"slices"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -102,5 +103,19 @@ func TestIdentifyTellsNewFromLost(t *testing.T) {
 	}
 	if _, err := Identify(fs, "/empty"); !errors.Is(err, ErrNew) {
 		t.Errorf("without any file: %v", err)
+	}
+}
+
+// An operator may delete a file that is listed as unused, so no I/O error may give a segment that role.
+func TestListTakesNoSegmentForUnused(t *testing.T) {
+	fs := usedDisk(t)
+	want, err := List(fs, testDir)
+	must(t, err)
+	for n := 1; n <= len(want); n++ {
+		fs.SetInjector(disk.FailOn(disk.OpOpen, segmentSuffix, n, 1, disk.ErrIO))
+		got, err := List(fs, testDir)
+		if !errors.Is(err, disk.ErrIO) && !slices.Equal(got, want) {
+			t.Errorf("open %d fails: %+v, error %v", n, got, err)
+		}
 	}
 }

@@ -101,7 +101,7 @@ func (r Report) OK() bool { return r.Problem == "" }
 func List(fs vfs.FS, dir string) ([]FileRow, error) {
 	fs = orOS(fs)
 	s, err := readLayout(fs, dir)
-	if err != nil && s == nil {
+	if err != nil && (s == nil || !errors.Is(err, ErrVersion)) { // after an I/O error, a segment would seem unused
 		return nil, err
 	}
 	names, err := fs.List(dir)

@@ -11,7 +11,7 @@ import (
 )
 
 // deterministic packages run under the simulator, where the same seed must give the same run.
-var deterministic = []string{"raft", "wal", "snapshot", "mvcc", "server/auth", "server/internal/statehash", "server/internal/sorted", "server/internal/window", "server/state", "server/batch", "internal/member/batching", "server/replica", "internal/member/recovery", "internal/member/peering", "internal/disk/diskmodel", "sim/internal/wire", "internal/testbed/mvccmodel", "internal/testbed/authmodel", "sim", "sim/operator", "sim/consensus/internal/world", "sim/consensus/internal/search", "sim/internal/capacity", "sim/internal/host", "sim/internal/model", "sim/internal/measure", "sim/internal/shrink", "sim/internal/site", "sim/internal/syntax", "sim/internal/random", "sim/internal/schedule", "sim/internal/timed"}
+var deterministic = []string{"raft", "wal", "snapshot", "mvcc", "server/auth", "server/internal/statehash", "server/internal/sorted", "server/internal/window", "server/state", "server/batch", "internal/member/batching", "server/replica", "internal/member/recovery", "internal/member/peering", "internal/disk/diskmodel", "internal/disk/failcall", "sim/internal/wire", "internal/testbed/mvccmodel", "internal/testbed/authmodel", "sim", "sim/operator", "sim/consensus/internal/world", "sim/consensus/internal/search", "sim/internal/capacity", "sim/internal/host", "sim/internal/model", "sim/internal/measure", "sim/internal/shrink", "sim/internal/site", "sim/internal/syntax", "sim/internal/random", "sim/internal/schedule", "sim/internal/timed"}
 
 // banned imports of the standard library, with what to use instead.
 var banned = map[string]string{

@@ -218,7 +218,7 @@ var rules = map[string]rule{
 	"sim": {[]string{"linearizability", "mvcc", "raft", "server/auth", "server/replica", "server/state", "sim/internal/capacity", "sim/internal/coroutine", "sim/internal/host",
 		"sim/internal/measure", "sim/internal/model", "sim/internal/omit", "sim/internal/random", "sim/internal/schedule", "sim/internal/script",
 		"sim/internal/shrink", "sim/internal/site", "sim/internal/syntax", "sim/internal/wire", "snapshot", "transport", "wal", "internal/base/suggest", "internal/base/textfile", "internal/disk",
-		"internal/disk/diskmodel", "internal/member/batching", "internal/member/peering", "internal/member/reason", "internal/member/recovery", "internal/testbed/authmodel",
+		"internal/disk/diskmodel", "internal/disk/failcall", "internal/member/batching", "internal/member/peering", "internal/member/reason", "internal/member/recovery", "internal/testbed/authmodel",
 		"internal/testbed/mvccmodel", xxhash},
 		"drives the production Replica in virtual time, without sockets or gRPC"},
 	"sim/consensus": {nil,
