@@ -215,6 +215,14 @@ type entryOrigin struct {
 	at   int64 // when any member first wrote the entry, µs
 }
 
+// truncatedAsFollower reports whether a write's truncation precedes the write's term. A member with a full disk can win
+// an election while a truncation waits. The write then holds an earlier leader's entry at that index, and the disk has no
+// entry of the new term yet.
+func (ck *nodeChecker) truncatedAsFollower(p *raft.Persist) bool {
+	term := p.HardState.Term
+	return len(p.Entries) > 0 && p.Entries[0].Index == p.Truncate && p.Entries[0].Term < term && ck.shadow.end().Term < term
+}
+
 // checkWrites checks writes to a member's log before they are durable. It checks R3 (a leader never truncates its
 // log) and R4 (Log Matching: entries with the same index and term are equal and follow entries of the same term, so
 // by induction all earlier entries are equal too).
@@ -222,7 +230,7 @@ func (ck *nodeChecker) checkWrites(writes []*raft.Persist) {
 	n := ck.n
 	w := n.w
 	for _, p := range writes {
-		if p.Truncate != 0 && w.elected.leaders[p.HardState.Term] == n.id {
+		if p.Truncate != 0 && w.elected.leaders[p.HardState.Term] == n.id && !ck.truncatedAsFollower(p) {
 			w.unsafe("R3 leader append-only", uint8(n.id), "leader of term %d truncates from %d", p.HardState.Term, p.Truncate)
 		}
 		for i := range p.Entries {

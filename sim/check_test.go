@@ -205,6 +205,11 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 			n := w.leader()
 			n.checker.checkWrites([]*raft.Persist{{HardState: raft.HardState{Term: n.last.term}, Truncate: 2}})
 		}},
+		"a leader that truncates before its own entries": {"R3", func(w *World) {
+			n := w.leader()
+			older := []raft.Entry{{Index: 2, Term: n.last.term - 1}}
+			n.checker.checkWrites([]*raft.Persist{{HardState: raft.HardState{Term: n.last.term}, Truncate: 2, Entries: older}})
+		}},
 		"two entries of one identity": {"R4", func(w *World) {
 			for _, data := range []string{"a", "b"} {
 				e := raft.Entry{Index: 1, Term: 99, Type: raft.EntryCommand, Data: []byte(data)}
