@@ -47,6 +47,7 @@ TEST_FLAGS ?=
 FOR        ?= 10m
 TORTURE_ARGS ?=
 DISK_FAULTS_ARGS ?=
+GUEST_ARGS ?=
 PROCEDURES_ARGS ?=
 APPLICATIONS_ARGS ?=
 FAILURES_ARGS ?=
@@ -79,7 +80,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-long test-steps test-servers test-background test-modules lint-format
 .PHONY: test-commands test-simulator test-others test-applications test-failures test-scripts scripts
 .PHONY: test-packages lint lint-sources check test-grpc-go test-32-bit test-browser race fuzz-short auth-fuzz examples typecheck platforms
-.PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants mutants-generated torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
+.PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants mutants-generated torture torture-tls disk-faults guest procedures conformance differential migration clients grpc-check
 .PHONY: admission applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
@@ -332,6 +333,9 @@ torture-tls: build ## replace every process, member, certificate and CA under lo
 
 disk-faults: ## damage each part of a member's files, for Holdfast and etcd (10 minutes); MIX=50 for random faults from SEED
 	$(GO) run ./internal/test/diskfaults $(if $(MIX),-mix $(MIX) -seed $(SEED)) $(DISK_FAULTS_ARGS)
+
+guest: ## power cuts, I/O errors, full volumes and the .deb under systemd, on an emulated Linux machine (needs Debian and qemu); GUEST_ARGS='-run xfs'
+	$(GO) run ./internal/test/guest $(GUEST_ARGS)
 
 ##@ Compatibility with etcd
 

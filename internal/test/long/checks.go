@@ -20,6 +20,7 @@ func program(name string) need { return need{name, "command -v " + name} }
 
 var (
 	linux   = need{"Linux", `[ "$(uname)" = Linux ]`}
+	amd64   = need{"amd64", `[ "$(uname -m)" = x86_64 ]`}
 	root    = need{"root", `[ "$(id -u)" = 0 ]`}
 	history = need{"a full clone", `[ "$(git rev-parse --is-shallow-repository)" = false ]`}
 	debian  = need{"Debian 12", `. /etc/os-release && [ "$ID $VERSION_ID" = 'debian 12' ]`}
@@ -65,6 +66,10 @@ var checks = []check{
 	{name: "torture", subject: engine + ", " + peers},
 	{name: "torture-tls", subject: "TLS, the manual's procedures"},
 	{name: "disk-faults", subject: engine},
+	{
+		name: "guest", subject: "storage, recovery, a command's files, " + deploy,
+		needs: []need{debian, amd64, history, program("qemu-system-x86_64"), program("fakeroot"), program("objcopy")},
+	},
 	{name: "procedures", subject: engine + ", " + peers, needs: []need{linux}},
 	{name: "conformance", subject: api},
 	{name: "conformance-e2e", subject: "flags, the process", command: "make conformance CONFORMANCE='-suite e2e'"},

@@ -49,7 +49,7 @@ func buildOlder(ctx context.Context, version, name, pkg string) (string, error) 
 		}
 		hash.Write(content)
 	}
-	return cached(fmt.Sprintf("etcd-%s-%.6x", version, hash.Sum(nil)), name, func(out string) error {
+	return Cached(fmt.Sprintf("etcd-%s-%.6x", version, hash.Sum(nil)), name, func(out string) error {
 		return goBuild(ctx, module, out, "-race=false", "-modfile="+modfile, pkg)
 	})
 }
@@ -57,7 +57,7 @@ func buildOlder(ctx context.Context, version, name, pkg string) (string, error) 
 // debianEtcd unpacks a program from Debian 12's package, without installing the package. That version, 3.4.23, still
 // accepts empty permission ranges and long passwords, and costs no build.
 func debianEtcd(ctx context.Context, pkg, name string) (string, error) {
-	return cached("etcd-3.4", name, func(out string) error {
+	return Cached("etcd-3.4", name, func(out string) error {
 		dir, err := os.MkdirTemp(filepath.Dir(out), pkg)
 		if err != nil {
 			return err

@@ -40,7 +40,7 @@ func Peer(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	program, err := cached(fmt.Sprintf("etcd-%.6x", sha256.Sum256(versions)), name, func(out string) error {
+	program, err := Cached(fmt.Sprintf("etcd-%.6x", sha256.Sum256(versions)), name, func(out string) error {
 		return goBuild(ctx, module, out, "-race=false", pkg)
 	})
 	if err != nil {
@@ -82,13 +82,13 @@ func Released(ctx context.Context, commit string) (string, error) {
 	})
 }
 
-// cachedCommit is like cached, and gives build a directory with the commit's files.
+// cachedCommit is like Cached, and gives build a directory with the commit's files.
 func cachedCommit(ctx context.Context, group, commit string, build func(source, out string) error) (string, error) {
 	root, err := checkout.Root()
 	if err != nil {
 		return "", err
 	}
-	return cached(group, "holdfast-"+commit, func(out string) error {
+	return Cached(group, "holdfast-"+commit, func(out string) error {
 		if err := run(ctx, root, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
 			return fmt.Errorf("%w: %w", ErrNoCommit, err)
 		}
@@ -108,9 +108,9 @@ func cachedCommit(ctx context.Context, group, commit string, build func(source, 
 	})
 }
 
-// cached returns the path of a program in the cache, and first calls build if the program is missing. The programs
+// Cached returns the path of a program in the cache, and first calls build if the program is missing. The programs
 // of a group are built one at a time, because concurrent builds would each compile the shared dependencies.
-func cached(group, name string, build func(out string) error) (string, error) {
+func Cached(group, name string, build func(out string) error) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
