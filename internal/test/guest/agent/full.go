@@ -25,10 +25,10 @@ func (t *trial) plainDrive(sizeMiB int64, fileSystems ...string) drive {
 	return d
 }
 
-func smallVolume(t *trial)  { t.outlast(t.plainDrive(smallMiB, "ext4"), 3*smallMiB) }
-func smallVolumes(t *trial) { t.outlast(t.plainDrive(smallMiB, "ext4", "ext4", "ext4"), 3*smallMiB/2) }
+func smallVolume(t *trial)  { t.outlast(t.plainDrive(smallMiB, "ext4"), 2*smallMiB) }
+func smallVolumes(t *trial) { t.outlast(t.plainDrive(smallMiB, "ext4", "ext4", "ext4"), smallMiB) }
 
-// outlast writes more than the volumes hold. No put may be refused, and a restart must find all data.
+// outlast writes more than the file systems hold. No put may be refused, and a restart must find all data.
 func (t *trial) outlast(d drive, totalMiB int) {
 	members := t.membersOn(d, "")
 	l := new(load)

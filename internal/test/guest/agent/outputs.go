@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -138,7 +139,7 @@ func (s *session) backups() string {
 	s.command("export", dir, "export "+dir+"/export.db"+endpoint)
 	s.must(os.Chown(dir+"/export.db", memberUser, memberUser))
 	s.command("backup", dir, "backup "+dir+"/new/daily"+endpoint)
-	s.must(l.add(source, 1))
+	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // a backup's name has only seconds
 	s.command("backup --keep", dir, "backup --keep 1 "+dir+"/new/daily"+endpoint)
 	s.observe("backup --follow", dir, func() {
 		follower := s.background(root, holdfast+"backup --follow "+dir+"/other/archive"+endpoint)

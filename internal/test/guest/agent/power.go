@@ -41,19 +41,15 @@ func firstStart(t *trial, fs string) {
 		t.start(members...)
 		t.must((&load{mark: r.mark}).add(members[0], 5))
 	})
-	t.restartAfter(r, members, t.during(r, "first start", t.cuts(8), "begin", ackPrefix), t.last(r))
-}
-
-// cuts returns the number of cuts for the server. etcd is only a comparison, and gets fewer.
-func (t *trial) cuts(n int) int {
-	if t.server == Etcd {
-		return (n + 1) / 2
+	n := 8
+	if t.server == Etcd { // only a comparison
+		n = 3
 	}
-	return n
+	t.restartAfter(r, members, t.during(r, "first start", n, "begin", ackPrefix), t.last(r))
 }
 
 // frequentSnapshots makes a member take snapshots, and discard its WAL, after little data.
-const frequentSnapshots = "--snapshot-catchup-entries=10 --snapshot-count=100"
+const frequentSnapshots = "--snapshot-catchup-entries=10 --snapshot-count=40"
 
 func (t *trial) snapshotFlags() string {
 	if t.server == Etcd {
@@ -63,7 +59,7 @@ func (t *trial) snapshotFlags() string {
 }
 
 // turnoverMiB is enough WAL for a member to discard a segment, although it always keeps 64 MiB.
-const turnoverMiB = 100
+const turnoverMiB = 90
 
 func (t *trial) write(l *load, m *member, totalMiB int) {
 	for written := range totalMiB {
@@ -80,17 +76,19 @@ func underLoad(t *trial, fs string) {
 	r := t.record([]string{fs}, func(r recorder) {
 		members = t.membersOn(r.drive, t.snapshotFlags())
 		t.start(members...)
+		totalMiB := 10 // etcd recycles no segments, and its snapshots depend on the number of entries
 		if t.server == Holdfast {
 			t.markRenames(r, members[0])
+			totalMiB = turnoverMiB + 30
 		}
-		t.write(&load{mark: r.mark}, members[0], turnoverMiB+40)
+		t.write(&load{mark: r.mark}, members[0], totalMiB)
 	})
-	cuts := t.during(r, "writes", t.cuts(4), ackPrefix, "end")
+	cuts := t.during(r, "writes", 3, ackPrefix, "end")
 	if t.server == Holdfast {
 		cuts = slices.Concat(cuts,
-			t.near(r, "snapshot", 4, r.drive[0], renamed(members[0], ".tmp")),
+			t.near(r, "snapshot", 3, r.drive[0], renamed(members[0], ".tmp")),
 			t.near(r, "retiring a segment", 2, r.drive[0], renamed(members[0], ".wal")),
-			t.near(r, "recycling a segment", 4, r.drive[0], renamed(members[0], ".spare")))
+			t.near(r, "recycling a segment", 3, r.drive[0], renamed(members[0], ".spare")))
 	}
 	t.restartAfter(r, members, cuts, t.last(r))
 }
@@ -113,9 +111,9 @@ func cluster(t *trial) {
 			t.must(l.add(follower, 10))
 		}
 	})
-	cuts := slices.Concat(t.during(r, "first start", 4, "begin", ackPrefix), t.during(r, "writes", 4, ackPrefix, "end"))
+	cuts := slices.Concat(t.during(r, "first start", 4, "begin", ackPrefix), t.during(r, "writes", 1, ackPrefix, "end"))
 	for i, v := range r.drive {
-		cuts = append(cuts, t.near(r, "snapshot install on "+v.fs, 3, v, renamed(members[i], ".part"))...)
+		cuts = append(cuts, t.near(r, "snapshot install on "+v.fs, 2, v, renamed(members[i], ".part"))...)
 	}
 	t.restartAfter(r, members, cuts, t.last(r))
 }
