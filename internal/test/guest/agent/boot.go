@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,6 +68,7 @@ func Main() {
 	if first {
 		check(prepareWithoutSystemd())
 	}
+	debug.SetGCPercent(800) // collections are slow under emulation
 	port, err := os.OpenFile("/dev/ttyS1", os.O_WRONLY|unix.O_NOCTTY, 0)
 	check(err)
 	for _, p := range parts {

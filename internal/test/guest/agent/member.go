@@ -125,6 +125,7 @@ func (t *trial) connect(m *member) {
 	const pause = 100 * time.Millisecond
 	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", m.port),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithWriteBufferSize(mib), // saves system calls
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64*mib)),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: pause, MaxDelay: pause}, MinConnectTimeout: waitLimit}))
 	t.must(err)
