@@ -14,7 +14,7 @@ import (
 
 // waitLimit bounds every wait, command and request. It is in the guest's time, which advances by instructions while the
 // guest is busy, so a busy host doesn't shorten the limit.
-const waitLimit = 90 * time.Second
+const waitLimit = time.Minute
 
 // trial is a running part. Only the part's own goroutine may call its methods.
 type trial struct {
@@ -92,15 +92,14 @@ func (t *trial) progress(format string, args ...any) {
 
 // await calls try until it returns nil.
 func (t *trial) await(subject string, try func() error) {
-	deadline := time.Now().Add(waitLimit)
-	for {
-		began := time.Now()
+	for began := time.Now(); ; {
+		waited := time.Since(began)
 		err := try()
 		if err == nil {
 			return
 		}
-		t.require(began.Before(deadline), "waited %v for %s: %v", waitLimit, subject, err)
-		time.Sleep(max(50*time.Millisecond, min(2*time.Since(began), time.Second))) // polling takes the only CPU
+		t.require(waited < waitLimit, "waited %v for %s: %v", waitLimit, subject, err)
+		time.Sleep(max(50*time.Millisecond, waited/3)) // polling is expensive under emulation
 	}
 }
 
