@@ -74,8 +74,8 @@ func (j *Job) observeStops() {
 	j.Signal(syscall.SIGCONT) // an earlier prompt tries again
 }
 
-// repeatContinue repeats the SIGCONT of observeStops, unless the command or ctx ends first. On Linux, a fork that is in
-// progress during both signals passes only SIGSTOP to the new process.
+// repeatContinue repeats the SIGCONT of observeStops for new processes, unless the command or ctx ends first. On Linux, a
+// fork that is in progress during both signals passes only SIGSTOP to the new process.
 func (j *Job) repeatContinue(ctx context.Context, reaped <-chan struct{}) {
 	for _, pause := range []time.Duration{20 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second} {
 		select {
@@ -84,7 +84,20 @@ func (j *Job) repeatContinue(ctx context.Context, reaped <-chan struct{}) {
 		case <-ctx.Done():
 			return
 		case <-time.After(pause):
-			j.Signal(syscall.SIGCONT)
+			j.continueForks()
+		}
+	}
+}
+
+// continueForks sends SIGCONT to the group's processes that haven't called exec. It does nothing while the command itself
+// is stopped, because only a user's signal can have that effect after observeStops.
+func (j *Job) continueForks() {
+	if command, _ := parseProcess(procFile(j.group, "stat")); command.stopped {
+		return
+	}
+	for _, p := range processesFromProc() {
+		if p.group == j.group && p.beforeExec {
+			_ = syscall.Kill(p.id, syscall.SIGCONT)
 		}
 	}
 }

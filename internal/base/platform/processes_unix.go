@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 )
 
@@ -14,10 +15,15 @@ import (
 type process struct {
 	id, parent, group int
 	name              string
-	zombie            bool
+	zombie, stopped   bool
+	beforeExec        bool // known only from /proc
 }
 
-// parseProcess reads "ID (NAME) STATE PARENT GROUP ...", the format of /proc/ID/stat. NAME can contain any character.
+// forkedWithoutExec is Linux's process flag PF_FORKNOEXEC.
+const forkedWithoutExec = 0x40
+
+// parseProcess reads "ID (NAME) STATE PARENT GROUP SESSION TTY FOREGROUND FLAGS ...", the format of /proc/ID/stat. NAME
+// can contain any character.
 func parseProcess(stat string) (p process, ok bool) {
 	id, rest, _ := strings.Cut(stat, " (")
 	end := strings.LastIndexByte(rest, ')')
@@ -26,6 +32,10 @@ func parseProcess(stat string) (p process, ok bool) {
 	}
 	p, ok = parseColumns(id + rest[end+1:])
 	p.name = rest[:end]
+	if columns := strings.Fields(rest[end+1:]); len(columns) > 6 {
+		flags, _ := strconv.ParseUint(columns[6], 10, 64)
+		p.beforeExec = flags&forkedWithoutExec != 0
+	}
 	return p, ok
 }
 
@@ -34,6 +44,7 @@ func parseColumns(line string) (p process, ok bool) {
 	var state string
 	_, err := fmt.Sscan(line, &p.id, &state, &p.parent, &p.group)
 	p.zombie = strings.HasPrefix(state, "Z")
+	p.stopped = strings.HasPrefix(state, "T")
 	return p, err == nil && p.id > 0
 }
 
