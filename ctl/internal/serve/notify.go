@@ -7,6 +7,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -24,17 +25,21 @@ const statusBytesMax = 2000
 
 // startStatus is the line in "systemctl status" that says what a starting member waits for.
 type startStatus struct {
+	out *logpipe.Writer // a socket that nobody reads blocks its senders
+
 	mu    sync.Mutex
 	shown string
 	ended bool
 }
+
+func newStartStatus() *startStatus { return &startStatus{out: logpipe.New(notifySocket{}, nil)} }
 
 func (s *startStatus) show(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.ended && text != s.shown {
 		s.shown = text
-		notifyStatus(text)
+		s.send(text)
 	}
 }
 
@@ -44,14 +49,23 @@ func (s *startStatus) end() {
 	defer s.mu.Unlock()
 	if !s.ended {
 		s.ended = true
-		notifyStatus("")
+		s.send("")
+		s.out.Flush()
 	}
 }
 
-// notifyStatus sends text as one line, because systemd takes each line for a command, and peers supply parts of the text.
-func notifyStatus(text string) {
+// send sends text as one line, because systemd takes each line for a command, and peers supply parts of the text.
+func (s *startStatus) send(text string) {
 	text = strings.Join(strings.Fields(text), " ")
 	text = cli.Visible(text)
 	text = strings.ToValidUTF8(text[:min(len(text), statusBytesMax)], "")
-	_, _ = daemon.SdNotify(false, "STATUS="+text) // notifyReady reports a socket that doesn't work
+	_, _ = s.out.Write([]byte("STATUS=" + text)) // notifyReady reports a socket that doesn't work
+}
+
+// notifySocket sends each write as one notification.
+type notifySocket struct{}
+
+func (notifySocket) Write(p []byte) (int, error) {
+	_, err := daemon.SdNotify(false, string(p))
+	return len(p), err
 }

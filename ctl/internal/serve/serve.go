@@ -94,7 +94,7 @@ func serve(cfg server.Config) error {
 	// not JSON. The client gets the error anyway.
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
 	for {
-		status := &startStatus{}
+		status := newStartStatus()
 		s, err := start(cfg, status)
 		if s == nil {
 			status.end()
@@ -150,7 +150,7 @@ func waitForEnd(s *server.Server, signals <-chan os.Signal, status *startStatus)
 		select {
 		case <-ready:
 			status.end()
-			notifyReady(s.Logger())
+			go notifyReady(s.Logger()) // a full socket must not keep the member from stopping
 			ready = nil
 		case got := <-signals:
 			s.Logger().Info("stopping", "signal", got.String())
