@@ -68,7 +68,7 @@ const deletionsEndBytes = 256 << 10
 
 // allowedOnFullDisk reports whether a command is accepted while disks are full. Alarms, lease
 // revocations, compactions and member attributes always are, because they free space or inform
-// operators. Other commands that add no data are accepted until the WAL has only a quarter of a segment
+// operators. Other commands that add no data are accepted until the WAL has only its last reserve
 // left. A plain deletion is accepted for longer, because it may be the only way to make room for a snapshot.
 func (c *Core) allowedOnFullDisk(encoded []byte) bool {
 	body, err := state.DecodeBody(encoded)
@@ -83,5 +83,15 @@ func (c *Core) allowedOnFullDisk(encoded []byte) bool {
 			return true
 		}
 	}
-	return state.CheckAlarms(body, true, false) == nil && c.log.stats.BytesLeft > c.cfg.SegmentBytes/4
+	return state.CheckAlarms(body, true, false) == nil && c.log.stats.BytesLeft > c.lastReserveBytes()
+}
+
+// lastReserveBytes returns the room in the WAL that is kept for the commands that free space. A start on a full disk
+// creates a small segment. Half of that segment is for other commands, because a client must log in before it can delete.
+func (c *Core) lastReserveBytes() int64 {
+	quarter := c.cfg.SegmentBytes / 4
+	if c.log.startLeft == 0 {
+		return quarter
+	}
+	return min(quarter, max(c.log.startLeft/2, deletionsEndBytes))
 }

@@ -165,6 +165,7 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 		snaps:       snapshots{newest: meta, bytes: bytes, recoveredFrom: rec.Snapshot.Last.Index, replayTo: node.Commit()},
 	}
 	r.Core.log.stats = log.Stats()
+	r.Core.log.startLeft = r.Core.log.stats.BytesLeft
 	r.Core.snaps.retained = measureRetained(log, rec.Snapshot.Last.Index, meta.Last.Index)
 	r.Core.log.use = r.Log.use()
 	r.Core.snaps.measureFiles(infos, r.Apply.state.Bytes())

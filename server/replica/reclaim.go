@@ -159,9 +159,9 @@ func (c *Core) reclaimed(ev reclaimedEvent, out *Output) {
 		s.olderBytes = 0
 		s.single = true
 		s.gaveUp = true
+		s.heal(ev.First, out) // step 2 keeps the older snapshot, which may be the corrupt file
 	}
 	c.node.Compact(ev.Newest, ev.First)
-	s.heal(ev.First, out)
 }
 
 // endReservation lets the WAL grow again, unless a snapshot is using the reserved space.

@@ -92,7 +92,7 @@ func (l *Log) release(oldest raft.SnapshotMeta, out *Output) error {
 		l.wal.StopGrowing(int(max(excess, 0) / l.cfg.SegmentBytes))
 	}
 	if first > 0 {
-		if err := l.compactTo(oldest, first); err != nil {
+		if err := l.compactTo(oldest, first, result.GaveUp); err != nil {
 			return err
 		}
 	}
@@ -103,11 +103,16 @@ func (l *Log) release(oldest raft.SnapshotMeta, out *Output) error {
 	return nil
 }
 
-func (l *Log) compactTo(oldest raft.SnapshotMeta, first raft.Index) error {
+// compactTo compacts the WAL. Only giving up the second copy may delete snapshots: after an interrupted compaction, the
+// WAL names a snapshot that no longer exists, and the second copy is a later file.
+func (l *Log) compactTo(oldest raft.SnapshotMeta, first raft.Index, deleteOlder bool) error {
 	if err := l.wal.Compact(oldest, first); err != nil {
 		return err
 	}
 	l.wal.CountFrom(l.newest.Last.Index)
+	if !deleteOlder {
+		return nil
+	}
 	return l.retire(oldest.Last, l.newest.Last)
 }
 

@@ -454,3 +454,94 @@ func TestFreeSpaceCountsTowardRoom(t *testing.T) {
 	}
 	m.awaitPut("c", "1")
 }
+
+// withCatchUpLog returns a sole member with two snapshots, and a long log for followers.
+func withCatchUpLog(t *testing.T) *meteredMember {
+	m := newMetered(t, 1, 0, func(cfg *Config) { cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = 256<<10, 5000 })
+	m.grow(100 << 10)
+	m.churn(scaledLogMin)
+	return m
+}
+
+// dropCatchUpLog fills the disk, and returns once the member has deleted the log for followers. Later snapshots wait.
+func (m *meteredMember) dropCatchUpLog() {
+	m.c.t.Helper()
+	m.fs.SetSpace(m.fs.Used())
+	m.ignoreFullDisk()
+	m.putUntilRefused(oneKey)
+	freed := false
+	m.held = nil
+	m.still = func(ev Event) bool {
+		if r, ok := ev.(reclaimedEvent); ok && r.Freed {
+			freed = !r.GaveUp
+		}
+		return freed && BeginsSnapshot(ev)
+	}
+	m.c.tick(40)
+	if !freed {
+		m.c.t.Fatalf("the log for followers was not deleted first:%s", m.c.diskUse())
+	}
+}
+
+// After a kill during a compaction, the superblock names a snapshot that is deleted already. The second copy is then
+// another file, which must outlast the log for followers.
+func TestSecondCopyStaysAfterInterruptedCompaction(t *testing.T) {
+	m := withCatchUpLog(t)
+	var killed *disk.Mem
+	removed := false
+	m.fs.SetInjector(func(op disk.Op) disk.Fault {
+		removed = removed || op.Kind == disk.OpRemove && strings.HasSuffix(op.Name, ".snap")
+		if !removed || killed != nil || op.Kind != disk.OpSyncDir {
+			return disk.Fault{}
+		}
+		return disk.Fault{Wait: func() error { killed = m.fs.Clone(); return nil }}
+	})
+	for killed == nil {
+		m.churn(16 * scaledPut)
+	}
+	m.fs = killed
+	m.restart()
+	m.c.leader()
+	before := m.snapshots()
+	if len(before) != 2 || m.r.Recovered().Snapshot.Last.Index >= before[0].Last.Index {
+		t.Fatalf("the WAL names %v; snapshots %v", m.r.Recovered().Snapshot.Last, before)
+	}
+	m.dropCatchUpLog()
+	if got := m.snapshots(); !slices.Equal(got, before) {
+		t.Errorf("snapshots %v, then %v", before, got)
+	}
+}
+
+// Deleting the log for followers doesn't repair the older snapshot.
+func TestCorruptOlderSnapshotStaysKnown(t *testing.T) {
+	m := withCatchUpLog(t)
+	m.fs.SetSpace(m.fs.Used())
+	m.queue = append(m.queue, damagedEvent{Snapshot: m.snapshots()[0].Last})
+	m.dropCatchUpLog()
+	if m.healed.Places > 0 {
+		t.Errorf("a repair is reported: %+v", m.healed)
+	}
+}
+
+// The small segment of a start on a full disk accepts a login, and a deletion in a transaction. A client may have no
+// other way to delete keys.
+func TestRestartOnFullDiskAcceptsLoginAndTxn(t *testing.T) {
+	m := newMetered(t, 1, 0, func(cfg *Config) { cfg.SegmentBytes, cfg.SnapshotLogBytesMin = 8<<20, 1<<30 })
+	m.fs.SetSpace(m.fs.Used() + 5<<20)
+	for i := 0; m.put(newKey(i), m.random(256<<10)).Err == nil; i++ {
+	}
+	m.restart()
+	m.c.leader()
+	m.c.tick(20)
+	txn := &mvcc.TxnRequest{Success: []mvcc.Op{{Delete: &mvcc.DeleteRangeRequest{Key: []byte(newKey(0))}}}}
+	for _, body := range []state.Body{&state.LoginRequest{User: "root", Prefix: "abcdefgh"}, txn} {
+		if r := m.ask(write(body)); r.Err != nil {
+			t.Errorf("%T: %v", body, r.Err)
+		}
+	}
+	// Such requests leave room for a plain deletion.
+	for m.ask(write(txn)).Err == nil {
+	}
+	m.deleteAndCompact("new", "nex")
+	m.awaitPut("a", "1")
+}
