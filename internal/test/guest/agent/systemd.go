@@ -50,7 +50,7 @@ ExecStop=-cp -aT /var/lib/holdfast-archive ` + savedArchive + "\n",
 After=holdfast.service
 [Service]
 Type=oneshot
-ExecStart=holdfast get absent
+ExecStart=holdfast get small/1
 `,
 }
 
