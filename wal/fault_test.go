@@ -260,6 +260,31 @@ func TestSuperRepaired(t *testing.T) {
 	}
 }
 
+// TestFirstOpenInterruptedBetweenCopies: a block that was never written is not corrupt, and gets its copy.
+func TestFirstOpenInterruptedBetweenCopies(t *testing.T) {
+	d := newDriver(1)
+	o := testOptions(d.fs)
+	mustCreate(t, o)
+	first, _, _, _, err := loadSuper(d.fs, testDir)
+	must(t, err)
+	second := *first
+	second.version++
+	f, err := d.fs.Open(path.Join(testDir, superName))
+	must(t, err)
+	must(t, writeSuperBlock(f, &second, 0, make([]byte, blockBytes)))
+	must(t, f.Close())
+
+	_, bad, stale, _, err := loadSuper(d.fs, testDir)
+	if err != nil || len(bad) != 0 || len(stale) != 1 || stale[0] != 2 {
+		t.Errorf("corrupt blocks %v, stale blocks %v, error %v; want only the stale block 2", bad, stale, err)
+	}
+	l, found := mustOpen(t, o)
+	defer l.Close()
+	if len(found.Damage) != 0 {
+		t.Errorf("a crash is reported as corruption: %+v", found.Damage)
+	}
+}
+
 // TestSuperLost: without super nobody knows what this member promised.
 func TestSuperLost(t *testing.T) {
 	lose := map[string]func(*scene) error{

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -31,6 +32,10 @@ func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err e
 			unreadable[block%2]++
 			continue
 		}
+		if n == blockBytes && awaitsFirstWrite(block, buf, newest) {
+			extraBlocks = append(extraBlocks, block)
+			continue
+		}
 		s, err := decodeSuper(buf, block)
 		if errors.Is(err, ErrVersion) {
 			return nil, nil, nil, fmt.Errorf("wal: %w", err)
@@ -55,6 +60,12 @@ func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err e
 		newest.maybeOutdated = unreadable[(newest.version+1)%2] == 2
 	}
 	return newest, bad, extraBlocks, nil
+}
+
+// awaitsFirstWrite reports whether a block has the zeros of a new file in place of an older version. Version 2 is the
+// first that goes to the even blocks, so a crash between its two copies leaves block 2 unwritten.
+func awaitsFirstWrite(block uint32, content []byte, newest *superblock) bool {
+	return block == 2 && newest != nil && newest.version == 2 && len(bytes.TrimLeft(content, "\x00")) == 0
 }
 
 // loadSuper opens the superblock file and calls readSuper. missing is true if the file does not exist.
