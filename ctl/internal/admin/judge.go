@@ -260,12 +260,14 @@ func (r *memberStatus) judgeFull(rows []memberStatus) {
 		r.Next = advice.For(reason.AlarmNoSpace)
 	case known:
 		r.Note = "alarm NOSPACE: the member's disk is full; the other members accept writes"
-		r.Next = "free space on the member's disk, and the alarm clears automatically"
+		r.Next = "free space on the member's disk, and the alarm clears automatically" + ifOwnData
 	default:
 		r.Note = "alarm NOSPACE: the member's disk is full, or the quota was exhausted"
-		r.Next = "free space on the member's disk, and the alarm clears automatically; if the disk has free space: holdfast alarm disarm"
+		r.Next = "free space on the member's disk, and the alarm clears automatically" + ifOwnData + "; if the disk has free space: holdfast alarm disarm"
 	}
 }
+
+const ifOwnData = "; if the member's own data fills the disk, delete keys and compact, or enlarge the volume"
 
 // label is how an operator calls a member.
 func (r *memberStatus) label() string {

@@ -133,7 +133,7 @@ func (x *backupIndex) expired(keep int) (remove []string, protected []protectedB
 
 func (x *backupIndex) save() error {
 	name := filepath.Join(x.dir, backupIndexFile)
-	file, err := os.OpenFile(name+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	file, err := durable.CreatePart(name+".part", 0o600)
 	if err != nil {
 		return err
 	}

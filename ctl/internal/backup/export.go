@@ -88,7 +88,7 @@ func export(ctx context.Context, c *clientv3.Client, path string, timeout time.D
 		return got, clientv3.ContextError(ctx, err)
 	}
 	part := path + ".part"
-	file, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	file, err := durable.CreatePart(part, 0o600)
 	if err != nil {
 		return got, err
 	}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -36,5 +37,26 @@ func TestExportWritesSnapshot(t *testing.T) {
 	info, missing := os.Stat(file)
 	if err != nil || missing != nil || info.Size() == 0 {
 		t.Errorf("%q, %v, %v", out, err, missing)
+	}
+}
+
+// The leftover of an interrupted export may be anyone's file, so the export must not write into that file.
+func TestExportReplacesLeftover(t *testing.T) {
+	dir := t.TempDir()
+	file, other := filepath.Join(dir, "b.db"), filepath.Join(dir, "other")
+	if err := errors.Join(os.WriteFile(other, []byte("mine"), 0o644), os.Link(other, file+".part")); err != nil {
+		t.Fatal(err)
+	}
+	out, err := holdfast(t, "export", file, "--endpoints", servertest.Start(t, 1).Addr(0), "--timeout", "60s")
+	if kept, _ := os.ReadFile(other); err != nil || string(kept) != "mine" {
+		t.Errorf("%q, %v; the other file has %d bytes", out, err, len(kept))
+	}
+}
+
+func TestSalvageNamesMissingDirectory(t *testing.T) {
+	dir := t.TempDir()
+	_, err := holdfast(t, "salvage", "--without-log", dir, filepath.Join(dir, "missing", "b.db"))
+	if err == nil || !strings.Contains(err.Error(), "doesn't exist; create it") {
+		t.Errorf("the error is %v", err)
 	}
 }

@@ -2,6 +2,11 @@ package backup
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,6 +52,9 @@ with the same history, use the most up-to-date one according to "holdfast recove
 			}
 		}
 		options.File = args[1]
+		if dir, _ := filepath.Split(options.File); dir != "" && isMissing(dir) {
+			return cli.ExitWith(cli.ExitNo, fmt.Errorf("the directory %s doesn't exist; create it, or choose another file", dir))
+		}
 		r, err := server.Salvage(dirs, options)
 		if err != nil {
 			return walError(err)
@@ -59,4 +67,9 @@ next: holdfast import %s --data-dir NEW-DIR; see holdfast import --help for a cl
 `, readErrorsText(r.ReadErrors), cli.BytesText(r.Bytes), r.File, cli.Plural(r.Keys, "key"), r.Revision, r.Committed, lacks, cli.Quoted(r.File))
 	})
 	return cmd
+}
+
+func isMissing(name string) bool {
+	_, err := os.Stat(name)
+	return errors.Is(err, fs.ErrNotExist)
 }

@@ -61,6 +61,15 @@ func create(name string, data []byte, mode fs.FileMode) error {
 	return nil
 }
 
+// CreatePart creates the temporary file of an output, for [Rename]. The leftover of an interrupted command is removed
+// first, because that file may have another owner or mode.
+func CreatePart(name string, mode fs.FileMode) (*os.File, error) {
+	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+}
+
 // Close syncs a file that was written under its final name, closes the file, and syncs the name.
 func Close(f *os.File) error {
 	info, err := f.Stat()
