@@ -2,7 +2,6 @@ package sim
 
 import (
 	"testing"
-
 )
 
 const hiddenQuota = `
