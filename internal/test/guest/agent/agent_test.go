@@ -82,7 +82,7 @@ func TestChoiceOfCuts(t *testing.T) {
 }
 
 func TestDifferences(t *testing.T) {
-	got := differences(map[string]string{"a": "1", "b": "2", "c": "3"}, map[string]string{"b": "2", "c": "4", "d": "5"})
+	got := differences(map[string]string{"a": "1", "b": "2", "c": "3"}, map[string]string{"b": "2", "c": "4", "d": "5", "e.open": "6"})
 	if want := []string{"a is missing", "c was 3, and is 4", "d is back"}; !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}

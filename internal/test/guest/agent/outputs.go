@@ -221,6 +221,8 @@ func differences(before, after map[string]string) (changes []string) {
 		switch {
 		case after[name] == "":
 			changes = append(changes, name+" is missing")
+		case before[name] == "" && filepath.Ext(name) == ".open":
+			// An archive's deleted journal may return, because readers use the segment that has replaced the journal.
 		case before[name] == "":
 			changes = append(changes, name+" is back")
 		case before[name] != after[name]:
