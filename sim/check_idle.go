@@ -24,10 +24,14 @@ func (ck *nodeChecker) checkIdle(a *actor) {
 }
 
 // hasTimelyOutput reports whether the output has an action that must not be delayed. Starting a snapshot may be
-// delayed, so it doesn't count.
+// delayed, so it doesn't count. Neither does the preceding request to delete spare segments for that snapshot.
 func hasTimelyOutput(out *replica.Output) bool {
+	events := out.Events
+	if len(events) == 2 && replica.ActorOf(events[0]) == replica.ToLog && replica.BeginsSnapshot(events[1]) {
+		events = nil
+	}
 	return len(out.Frames)+len(out.Jobs)+len(out.Timers)+len(out.Snapshots)+len(out.Trace) > 0 || out.Removed || out.Fatal != nil ||
-		slices.ContainsFunc(out.Events, func(ev replica.Event) bool { return !replica.BeginsSnapshot(ev) })
+		slices.ContainsFunc(events, func(ev replica.Event) bool { return !replica.BeginsSnapshot(ev) })
 }
 
 // stepAsDeclared passes an event to an actor, and checks what the replica has declared about the event (property V9).
