@@ -418,20 +418,24 @@ func (ck *nodeChecker) checkRewritten(found raft.Status) {
 // (property S1). The leader may still count the member's acknowledgement of those entries.
 func (ck *nodeChecker) checkTailOverruled(outcomes []shadow) {
 	node := raftOf(ck.n.rep)
-	log := ck.n.w.oracle.log
-	keptOrOverruled := func(o shadow) bool {
-		last := min(o.last(), raft.Index(len(log)))
-		return holdsEntry(node, o.end()) || last > 0 && !o.holds(raft.EntryID{Index: last, Term: log[last-1].term})
-	}
+	keptOrOverruled := func(o shadow) bool { return holdsEntry(node, o.end()) || ck.overruled(o, o.last()) }
 	if !slices.ContainsFunc(outcomes, keptOrOverruled) {
 		ck.latent("S1 a repair keeps the entries that may commit", "the log ends at %v, but the durable state was %s", endOf(node), ck.shadow.text())
 	}
 }
 
-// checkOnlyLastWriteLost checks that an undetectable loss of the newest write has cost no earlier entry (property S1).
+// overruled reports whether a committed entry excludes the entry of s at the given index.
+func (ck *nodeChecker) overruled(s shadow, index raft.Index) bool {
+	log := ck.n.w.oracle.log
+	last := min(index, s.last(), raft.Index(len(log)))
+	return last > 0 && !s.holds(raft.EntryID{Index: last, Term: log[last-1].term})
+}
+
+// checkOnlyLastWriteLost checks that an undetectable loss of the newest write has cost no earlier entry, unless a
+// committed entry excludes that entry (property S1).
 func (ck *nodeChecker) checkOnlyLastWriteLost() {
 	node := raftOf(ck.n.rep)
-	if before := ck.n.disk.beforeLoss; !holdsEntry(node, before) {
+	if before := ck.n.disk.beforeLoss; !holdsEntry(node, before) && !ck.overruled(ck.shadow, before.Index) {
 		ck.latent("S1 a lost write costs no earlier entry", "the log ends at %v, but was durable up to %v before the lost write", endOf(node), before)
 	}
 }
