@@ -310,6 +310,9 @@ func doStandAlone(w *World, a *Action) bool {
 	n.repairDisk() // an operator would repair the disk first
 	// The flag acts again only after a successful start without it. Earlier starts without the flag may have failed.
 	if n.forcedURL != "" {
+		if n.disk.volume.bytes > 0 {
+			n.setVolume(0, false) // a full volume would prevent that start, so the operator enlarges the volume
+		}
 		n.force = forceUnset
 		n.start()
 	}
