@@ -73,6 +73,7 @@ var invariantHarms = []harm{
 	{"V7 ", "with slow disks, the cluster elected no stable leader, so it accepts no writes"},
 	{"V8 ", "a member had work at a tick through which a server would sleep, so that work would be late"},
 	{"V9 ", "an event that a server would delay, or handle on a peer's connection, caused more work than it may"},
+	{"V10 ", "a member's own files keep its disk full after a deletion and a compaction, so the member refuses writes permanently"},
 }
 
 // stepHarms is keyed by the lines of the labs' scenarios.
