@@ -86,7 +86,7 @@ func (c *cluster) diskUse() (text string) {
 	return text
 }
 
-// A limit that the file system doesn't report interrupts a sole member's writes, but never for good.
+// A limit that the file system doesn't report interrupts a sole member's writes, but never permanently.
 func TestUnreportedLimit(t *testing.T) {
 	for extra := int64(0); extra < 64<<10; extra += 20 << 10 {
 		m := newMetered(t, 1, 0, scaledCatchUp)
