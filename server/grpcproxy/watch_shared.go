@@ -79,6 +79,9 @@ func (s *sharedWatch) created(header *pb.ResponseHeader) {
 // events delivers events to all clients. A response always contains complete revisions.
 func (s *sharedWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) {
 	s.header = header
+	// Don't advance to the header's revision: etcd and earlier releases may still send events up to it.
+	next := events[len(events)-1].Kv.ModRevision + 1
+	s.absorb(next)
 	n := s.upstream.hub.namespace
 	for _, ev := range events {
 		n.stripAll(ev.Kv, ev.PrevKv)
@@ -89,8 +92,7 @@ func (s *sharedWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) 
 			w.stream.fallBehind(w)
 		}
 	}
-	// Don't advance to the header's revision: etcd and earlier releases may still send events up to it.
-	s.next = max(s.next, events[len(events)-1].Kv.ModRevision+1)
+	s.next = max(s.next, next)
 	s.upstream.hub.metrics.eventsCoalescing.Add(float64(max(0, len(s.clients)-1)))
 }
 
@@ -100,8 +102,30 @@ func (s *sharedWatch) progress(header *pb.ResponseHeader) {
 		return
 	}
 	s.header = header
+	s.absorb(header.GetRevision() + 1)
 	s.next = max(s.next, header.GetRevision()+1)
 	for w := range s.clients {
 		w.progressed(header)
+	}
+}
+
+// absorb is called before s delivers the revisions from s.next to next-1. It takes over the clients of each shared
+// watch of the same keys that waits for one of those revisions. The clients miss nothing, because s has not passed
+// their position. They wait no longer and risk no earlier compaction, because s is overtaking their watch.
+func (s *sharedWatch) absorb(next int64) {
+	u := s.upstream
+	var overtaken []*sharedWatch
+	for _, other := range u.bySpan[s.span] {
+		if other != s && other.confirmed && s.next <= other.next && other.next < next {
+			overtaken = append(overtaken, other)
+		}
+	}
+	for _, other := range overtaken {
+		for w := range other.clients {
+			w.shared = s
+			s.clients[w] = struct{}{}
+		}
+		u.hub.metrics.watchersCoalescing.Inc()
+		u.release(other)
 	}
 }

@@ -32,7 +32,7 @@ type watchStream struct {
 	nextID  int64
 	items   []*pb.WatchResponse
 	bytes   int                // total size of the event responses in items
-	behind  []*clientWatch     // watches that were detached because the queue was full
+	behind  []*clientWatch     // watches that were detached by a full queue, or by a compaction that spared them
 	header  *pb.ResponseHeader // the newest header from a member
 	err     error              // ends the stream
 	closed  bool

@@ -94,7 +94,7 @@ func TestSameWatchesShareOne(t *testing.T) {
 }
 
 // TestWatchesShareByRevision: a client joins a shared watch that hasn't passed its start revision, and gets a new one
-// for an older revision. A client without a start revision gets no older events.
+// for an older revision, until the next event. A client without a start revision gets no older events.
 func TestWatchesShareByRevision(t *testing.T) {
 	member := servertest.Start(t, 1).Addr(0)
 	p := startProxy(t, member)
@@ -112,9 +112,7 @@ func TestWatchesShareByRevision(t *testing.T) {
 	future := watch(t, c, "a", clientv3.WithRev(4))
 	must(c.Put(ctx, "a", "2"))(t) // revision 3
 	present := watch(t, c, "a")
-	if n := memberWatchers(t, member) - base; n != 2 {
-		t.Errorf("%d watches at the member: the last two should have joined others", n)
-	}
+	poll.Until(t, "all four to share one watch", func() bool { return memberWatchers(t, member)-base == 1 })
 	must(c.Put(ctx, "a", "3"))(t) // revision 4
 	first.expect("PUT a=2", "PUT a=3")
 	past.expect("PUT a=2", "PUT a=3")

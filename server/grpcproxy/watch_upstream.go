@@ -101,6 +101,11 @@ func (u *watchUpstream) detachLocked(w *clientWatch) {
 		u.hub.metrics.watchersCoalescing.Dec()
 		return
 	}
+	u.release(shared)
+}
+
+// release cancels a shared watch that no client needs. The caller holds mu.
+func (u *watchUpstream) release(shared *sharedWatch) {
 	u.forget(shared)
 	u.stream.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: shared.id}}})
 }
@@ -183,12 +188,17 @@ func (u *watchUpstream) deliver(resp *pb.WatchResponse) {
 	}
 }
 
-// end cancels all clients of a shared watch that the member has canceled or rejected. The caller holds mu.
+// end cancels all clients of a shared watch that the member has canceled or rejected. After a compaction, the
+// clients that need only later revisions are reattached instead. The caller holds mu.
 func (u *watchUpstream) end(shared *sharedWatch, resp *pb.WatchResponse) {
 	u.forget(shared)
 	u.hub.metrics.watchersCoalescing.Sub(float64(len(shared.clients) - 1))
 	for w := range shared.clients {
 		w.shared = nil
+		if resp.CompactRevision > shared.next && w.next >= resp.CompactRevision && w.answered {
+			w.stream.fallBehind(w)
+			continue
+		}
 		w.canceled(resp)
 	}
 }
