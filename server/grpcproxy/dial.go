@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-db/holdfast/internal/base/redial"
+	"github.com/holdfast-db/holdfast/server/internal/steering"
 )
 
 const dialTimeout = 5 * time.Second
@@ -26,17 +27,22 @@ func dialMembers(c *Config, secure func() *tls.Config) (*clientv3.Client, error)
 		MaxCallSendMsgSize: c.SendBytesMax, MaxCallRecvMsgSize: c.RecvBytesMax,
 		DialKeepAliveTime: c.DialKeepAliveTime, DialKeepAliveTimeout: c.DialKeepAliveTimeout, PermitWithoutStream: c.PermitWithoutStream,
 		DialOptions: []grpc.DialOption{
-			grpc.WithUnaryInterceptor(plainUnary), grpc.WithStreamInterceptor(plainStream),
+			grpc.WithUnaryInterceptor(callMember), grpc.WithStreamInterceptor(streamToMember),
 			grpc.WithDefaultCallOptions(sizes(c)...),
 		},
 	}
 	if config.TLS != nil && !strings.HasPrefix(strings.ToLower(c.Endpoints[0]), "http://") { // the first endpoint's scheme applies to all
 		config.DialOptions = append(config.DialOptions, redial.Credentials(secure))
 	}
+	balancing := &balancerConfig{monitor: steering.NewMonitor(c.Log)}
+	options, done := balancing.dialOptions()
+	defer done()
+	config.DialOptions = append(config.DialOptions, options...)
 	client, err := clientv3.New(config)
 	if err != nil {
 		return nil, err
 	}
+	balancing.conn = client.ActiveConnection()
 	client.ActiveConnection().Connect()
 	return client, nil
 }
@@ -62,15 +68,6 @@ func sizes(c *Config) (out []grpc.CallOption) {
 		out = append(out, grpc.MaxCallRecvMsgSize(c.RecvBytesMax))
 	}
 	return out
-}
-
-// plainUnary and plainStream replace the client library's retry interceptors.
-func plainUnary(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-	return invoke(ctx, method, req, reply, cc, opts...)
-}
-
-func plainStream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	return open(ctx, desc, cc, method, opts...)
 }
 
 // follow replaces the client's endpoints with the cluster's member list, at each AutoSync interval.

@@ -14,7 +14,7 @@
 //	leased      serves linearizable reads of keys that the proxy owns (optional)
 //	namespaced  adds a prefix to the keys of requests, strips it from those of responses
 //	ordered     keeps serializable reads from going back in time (optional)
-//	members     sends each request to the next reachable member
+//	members     sends each request to the next healthy member
 //
 // A cached response is at most ten seconds old, and never older than an acknowledged write to its
 // keys through this proxy. To guarantee that, the cache compares revisions: a write at revision 7
@@ -41,6 +41,9 @@
 // revision 9 joins. A client that asks only for new events also joins, and doesn't get revisions 9
 // to 12. A client that starts at revision 5 gets a separate shared watch.
 //
+// Shared watches of the same keys merge when one overtakes another ([sharedWatch.absorb]). Watches
+// that have caught up therefore merge at the next event or progress notification.
+//
 // If a client stops reading, its queue fills up. The proxy then detaches the client's watches from
 // their shared watches, and reattaches them at the same position once the queue has drained. A slow
 // client therefore delays no other client and uses bounded memory.
@@ -57,6 +60,13 @@
 // proxy. A client's stream ends with etcd's timeout if a keep-alive gets no response in time
 // (renewalTimeout).
 //
+// # Unhealthy members
+//
+// The proxy checks each connected member ([readiness]), and package steering compares the results.
+// New calls go to the members with the best rank ([healthPicker]). The calls of an evicted member
+// end as if its connection had broken ([memberCall]): watches, keep-alives and ranges continue on
+// another member, and a write fails with an unknown outcome.
+//
 // # Other services
 //
 // Lock and Election also use the namespace. Auth, maintenance, membership and health requests are
@@ -70,6 +80,7 @@
 //     cached reads to all clients.
 //   - Only callers with the same token share a watch. etcd's proxy shares a watch among all
 //     callers, and checks only the first caller's permission, once.
+//   - The proxy leaves a member that is connected but unhealthy; etcd's proxy keeps using it.
 //   - The proxy doesn't renew leases on its own; etcd's proxy does for up to one TTL.
 //   - Locks and elections are inside the namespace. In etcd's proxy they are outside.
 //   - RangeStream, WatchProgressRequest, client-chosen watch IDs, fragments and MemberPromote work.
@@ -85,8 +96,6 @@
 //   - Like etcd's proxy, this proxy doesn't serve JSON over HTTP (/v3/…); members do.
 //   - Watches with different tokens or different ranges aren't coalesced, even if the ranges
 //     overlap.
-//   - A shared watch that started at an old revision isn't merged with another watch of the same
-//     keys after it has caught up, so the member has one extra watch.
 //   - Leasing uses etcd's client library, which requires a cluster without authentication. The
 //     proxy polls the cluster, and serves no owned key from memory once authentication is enabled.
 //     The library then retries without a pause, and writes hang once its lease has expired.

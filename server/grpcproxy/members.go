@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// members is the bottom layer. It distributes requests round-robin over the reachable members.
+// members is the bottom layer. It distributes requests round-robin over the healthiest members.
 type members struct {
 	client pb.KVClient
 	latest *latestRevision

@@ -15,6 +15,12 @@
 // more before the client's connection is closed, because an endpoint may have recovered and the
 // next probe may be a minute away.
 //
+// # Unhealthy members
+//
+// The proxy requests each member's /readyz over a separate connection, and package steering compares
+// the results. Health takes precedence over priority. The proxy closes the connections of an evicted
+// member, so that its clients reconnect as they do after a crash.
+//
 // # Closing connections
 //
 // The two directions close independently: a half-close by one side is forwarded to the other side,
@@ -24,11 +30,13 @@
 //
 // etcd selects weighted endpoints at random, closes both directions when either closes, uses the
 // kernel's connect timeout, and refuses clients until the next probe once all endpoints are
-// inactive.
+// inactive. It doesn't check the members' health.
 //
 // # Limitations
 //
 //   - Requests are not load-balanced: HTTP/2 keeps one connection open, so a client stays with its
 //     member until that connection closes. `holdfast grpc-proxy` balances requests.
+//   - The proxy has no certificate, so it can check a member that requires client certificates only
+//     at HealthPort.
 //   - DNS records are looked up only at startup; a change needs a restart.
 package tcpproxy

@@ -1,6 +1,11 @@
 package tcpproxy
 
-import "sync"
+import (
+	"cmp"
+	"sync"
+
+	"github.com/holdfast-db/holdfast/server/internal/steering"
+)
 
 // Endpoint is an address at which a member listens.
 type Endpoint struct {
@@ -16,6 +21,14 @@ type member struct {
 	// credit decides about the next turn. The credits of the endpoints that
 	// take turns together add up to 0 between turns.
 	credit int
+	health *steering.Member // nil until the checks start
+}
+
+func (m *member) rank() steering.Rank {
+	if m.health == nil {
+		return steering.Healthy
+	}
+	return m.health.Rank()
 }
 
 // pool chooses an endpoint for each connection.
@@ -32,17 +45,25 @@ func newPool(endpoints []Endpoint) *pool {
 	return p
 }
 
-// pick chooses an endpoint that isn't set aside; nil if there is none.
+// pick chooses an endpoint that isn't set aside, by health and then by priority; nil if there is none.
 func (p *pool) pick() *member {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var best []*member
+	var bestRank steering.Rank
 	for _, m := range p.members {
-		switch {
-		case m.aside:
-		case len(best) == 0 || m.Priority < best[0].Priority:
-			best = []*member{m}
-		case m.Priority == best[0].Priority:
+		if m.aside {
+			continue
+		}
+		rank := m.rank()
+		order := -1
+		if len(best) > 0 {
+			order = cmp.Or(cmp.Compare(rank, bestRank), cmp.Compare(m.Priority, best[0].Priority))
+		}
+		if order < 0 {
+			best, bestRank = nil, rank
+		}
+		if order <= 0 {
 			best = append(best, m)
 		}
 	}

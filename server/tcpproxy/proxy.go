@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
+	"github.com/holdfast-db/holdfast/server/internal/steering"
 )
 
 const (
@@ -25,6 +26,7 @@ type Proxy struct {
 	Listener   net.Listener
 	Endpoints  []Endpoint
 	RetryDelay time.Duration // time between probes of an endpoint that is set aside
+	HealthPort uint16        // port of /readyz on each endpoint's host; 0 for the endpoint's own port
 	Log        *slog.Logger
 
 	pool *pool
@@ -52,6 +54,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	closed := context.AfterFunc(ctx, func() { p.Listener.Close() })
 	defer closed()
+	p.followHealth(ctx)
 	err := p.accept(ctx)
 	stopped := ctx.Err() != nil
 	cancel()
@@ -102,32 +105,44 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn) {
 	if !p.open.Add(client) {
 		return
 	}
-	server := p.connect(ctx)
+	server, m := p.connect(ctx)
 	if server == nil {
 		return
 	}
 	defer p.close(server)
-	if p.open.Add(server) {
-		copyBothWays(client, server)
+	if !p.open.Add(server) {
+		return
 	}
+	release := context.AfterFunc(m.health.Evicted(), func() {
+		client.Close()
+		server.Close()
+	})
+	defer release()
+	copyBothWays(client, server)
 }
 
 // connect returns a connection to an endpoint that answers; nil if none does.
-func (p *Proxy) connect(ctx context.Context) net.Conn {
+func (p *Proxy) connect(ctx context.Context) (net.Conn, *member) {
 	for ctx.Err() == nil {
 		m := p.pool.pick()
 		if m == nil {
-			return p.lastResort(ctx)
+			return p.lastResort(ctx, func(*member) bool { return true })
+		}
+		if m.rank() >= steering.Slow { // a restarted member may be ready long before its next probe
+			conn, ready := p.lastResort(ctx, func(other *member) bool { return other.health.Ready() })
+			if conn != nil {
+				return conn, ready
+			}
 		}
 		conn, err := p.dial(ctx, m.Address)
 		if err == nil {
-			return conn
+			return conn, m
 		}
 		if ctx.Err() == nil {
 			p.setAside(ctx, m, err)
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 func (p *Proxy) setAside(ctx context.Context, m *member, err error) {
@@ -138,15 +153,18 @@ func (p *Proxy) setAside(ctx context.Context, m *member, err error) {
 	p.work.Go(func() { p.probe(ctx, m) })
 }
 
-// lastResort tries all endpoints, each of them set aside, in their order.
-func (p *Proxy) lastResort(ctx context.Context) net.Conn {
+// lastResort tries the eligible endpoints in their order, although they are set aside.
+func (p *Proxy) lastResort(ctx context.Context, eligible func(*member) bool) (net.Conn, *member) {
 	for _, m := range p.pool.members {
+		if !eligible(m) {
+			continue
+		}
 		if conn, err := p.dial(ctx, m.Address); err == nil {
 			p.restore(m)
-			return conn
+			return conn, m
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // probe connects to an endpoint that was set aside until it answers.

@@ -56,11 +56,17 @@ func (r *running) address() string { return r.Listener.Addr().String() }
 
 func startProxy(t *testing.T, retry time.Duration, addresses ...string) *running {
 	t.Helper()
+	return startProxyWith(t, func(p *Proxy) { p.RetryDelay = retry }, addresses...)
+}
+
+func startProxyWith(t *testing.T, change func(*Proxy), addresses ...string) *running {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &running{Proxy: &Proxy{Listener: l, RetryDelay: retry}, log: &proc.Output{}}
+	r := &running{Proxy: &Proxy{Listener: l, RetryDelay: time.Minute}, log: &proc.Output{}}
+	change(r.Proxy)
 	r.Log = slog.New(slog.NewTextHandler(r.log, nil))
 	for _, a := range addresses {
 		r.Endpoints = append(r.Endpoints, Endpoint{Address: a})

@@ -29,8 +29,12 @@ An unreachable endpoint gets no connections and is probed every --retry-delay. W
 --discovery-srv, the endpoints and their priorities and weights come from DNS SRV
 records, and each endpoint must present a certificate for the domain.
 
-A connection stays with its endpoint until it is closed. To balance individual
-requests and reduce the load on members, use "holdfast grpc-proxy".`
+The gateway checks each member's /readyz. While another member is ready, an unready
+or hung member gets no connections, and its connections are closed. If the members
+require client certificates, set --health-port to the port of --listen-metrics-urls.
+
+Otherwise a connection stays with its endpoint. To balance individual requests and
+reduce the load on members, use "holdfast grpc-proxy".`
 
 const gatewayExample = `  # three members behind one address
   holdfast gateway start --listen-addr 127.0.0.1:23790 --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
@@ -45,6 +49,7 @@ type gatewayFlags struct {
 	discovery  conn.DiscoveryFlags
 	ca         string
 	retryDelay time.Duration
+	healthPort uint16
 }
 
 func newGateway() *cobra.Command {
@@ -61,6 +66,7 @@ func newGatewayStart() *cobra.Command {
 	f.discovery.Bind(cmd)
 	cmd.Flags().StringVar(&f.ca, "trusted-ca-file", "", "CA certificates (PEM) for verifying the endpoints from DNS")
 	cmd.Flags().DurationVar(&f.retryDelay, "retry-delay", time.Minute, "delay before a failed endpoint is retried")
+	cmd.Flags().Uint16Var(&f.healthPort, "health-port", 0, "port of /readyz on each endpoint's host (0: the endpoint's own port)")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) error {
 		ctx, log, done := startProxy(false)
 		defer done()
@@ -99,7 +105,7 @@ func (f *gatewayFlags) start(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return cli.ExitWith(cli.ExitConfig, err)
 	}
-	proxy := &tcpproxy.Proxy{Listener: l, Endpoints: endpoints, RetryDelay: f.retryDelay, Log: log}
+	proxy := &tcpproxy.Proxy{Listener: l, Endpoints: endpoints, RetryDelay: f.retryDelay, HealthPort: f.healthPort, Log: log}
 	notifyReady(log) // connections that come before Run wait in the listener's backlog
 	err = proxy.Run(ctx)
 	log.Info("stopped the gateway", "address", f.listen)

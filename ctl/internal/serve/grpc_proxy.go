@@ -15,8 +15,10 @@ import (
 
 const grpcProxyHelp = `Reduce the load that many clients put on a cluster. The proxy coalesces watches on
 the same keys, sends lease keep-alives over one stream, and caches serializable
-reads. Requests go to the members in round-robin order. With --namespace, the proxy
-adds a prefix to every key, and clients see only the keys under that prefix.
+reads. Requests go to the healthy members in round-robin order, or to all members if
+none is healthy. Watches and keep-alives move away from an unhealthy member. With
+--namespace, the proxy adds a prefix to every key, and clients see only the keys
+under that prefix.
 
 A serializable read through the proxy sees all writes made through the proxy; writes
 that bypass the proxy may be missing for a few seconds. With authentication enabled,

@@ -102,6 +102,44 @@ func TestGatewaySurvivesMemberKill(t *testing.T) {
 	g.stop(t)
 }
 
+// TestProxiesLeavePausedMember: each member in turn is paused, so one of them carries the client's streams. Writes and
+// the watch continue, and the lease survives.
+func TestProxiesLeavePausedMember(t *testing.T) {
+	t.Parallel()
+	for mode, ready := range map[string]string{"gateway": "ready to proxy client requests", "grpc-proxy": "started gRPC proxy"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t, 3)
+			p := startMode(t, c, mode, ready)
+			client, ctx := connect(t, p.address), patient(t)
+			session := must(concurrency.NewSession(client, concurrency.WithTTL(15)))(t)
+			watch := client.Watch(ctx, "k", clientv3.WithCreatedNotify())
+			<-watch
+			for i, m := range c.Members {
+				if err := m.Pause(); err != nil {
+					t.Fatal(err)
+				}
+				poll.Until(t, "the eviction", func() bool { return strings.Count(p.log.String(), "is unhealthy") > i })
+				retry(ctx, t, func(ctx context.Context) error { // the client may not have noticed its closed connection yet
+					_, err := client.Get(ctx, "k")
+					return err
+				})
+				for range 3 {
+					revision := must(client.Put(ctx, "k", "v", clientv3.WithLease(session.Lease())))(t).Header.Revision
+					if r := <-watch; len(r.Events) != 1 || r.Events[0].Kv.ModRevision != revision {
+						t.Fatalf("%+v instead of the event at %d", r, revision)
+					}
+				}
+				if err := m.Resume(); err != nil {
+					t.Fatal(err)
+				}
+				poll.Until(t, "the recovery", func() bool { return strings.Count(p.log.String(), "healthy again") > i })
+			}
+			p.stop(t)
+		})
+	}
+}
+
 // retry repeats a request, which may fail while a member is down, until it succeeds.
 func retry(ctx context.Context, t *testing.T, f func(context.Context) error) {
 	t.Helper()

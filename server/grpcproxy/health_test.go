@@ -1,0 +1,235 @@
+package grpcproxy
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/servertest"
+)
+
+// startLoggedProxy starts a proxy for several members.
+func startLoggedProxy(t *testing.T, endpoints ...string) (*clientv3.Client, *proc.Output) {
+	log := &proc.Output{}
+	p := startProxy(t, "", func(c *Config) { c.Endpoints, c.Log = endpoints, slog.New(slog.NewTextHandler(log, nil)) })
+	return connect(t, p.Addr()), log
+}
+
+// TestCutOffMemberIsLeft: watches, also those that require a leader, keep-alives and writes continue when the member
+// that carries them is cut off. Without a quorum, the proxy still serves serializable reads and watches.
+func TestCutOffMemberIsLeft(t *testing.T) {
+	t.Parallel()
+	cluster := servertest.Start(t, 3, func(c *server.Config) { c.HeartbeatMS, c.ElectionMS = 50, 300 })
+	c, log := startLoggedProxy(t, cluster.Endpoints()...)
+	ctx := testContext(t)
+	carrier := func() (found int) {
+		poll.Until(t, "a member with a watch", func() bool {
+			for found = range 3 {
+				if scrape(t, "http://"+cluster.Addr(found)+"/metrics", "etcd_debugging_mvcc_watcher_total") > 0 {
+					return true
+				}
+			}
+			return false
+		})
+		return found
+	}
+	for round, watchCtx := range []context.Context{ctx, clientv3.WithRequireLeader(ctx)} {
+		watchCtx, cancel := context.WithCancel(watchCtx)
+		w := &watching{t, c.Watch(watchCtx, "k", clientv3.WithCreatedNotify())}
+		w.next()
+		lease := must(c.Grant(ctx, 600))(t).ID
+		cluster.Partition(carrier())
+		poll.Until(t, "the eviction", func() bool { return strings.Count(log.String(), "is unhealthy") > round })
+		for i := range 6 {
+			must(c.Put(ctx, "k", fmt.Sprint(i)))(t)
+			must(c.KeepAliveOnce(ctx, lease))(t)
+			w.expect(fmt.Sprint("PUT k=", i))
+		}
+		cancel()
+		cluster.Heal()
+		poll.Until(t, "the recovery", func() bool { return strings.Count(log.String(), "healthy again") > round })
+	}
+
+	first := must(c.Put(ctx, "last", "1"))(t).Header.Revision
+	for i := range 3 {
+		must(cluster.Client(i).Get(ctx, "last"))(t)
+	}
+	cluster.Partition(0)
+	cluster.Partition(1)
+	poll.Until(t, "the loss of the leader", func() bool {
+		_, err := c.Get(clientv3.WithRequireLeader(ctx), "last")
+		return err == rpctypes.ErrNoLeader
+	})
+	if r := <-c.Watch(clientv3.WithRequireLeader(ctx), "last"); r.Err() != rpctypes.ErrNoLeader {
+		t.Errorf("a watch that requires a leader gets %v", r.Err())
+	}
+	must(c.Get(ctx, "last", clientv3.WithSerializable()))(t)
+	watch(t, c, "last", clientv3.WithRev(first)).expect("PUT last=1")
+}
+
+// stubMember is like a member of etcd with authentication: it has no readiness in the health service, and demands a
+// login for its member list. It listens on a Unix socket.
+type stubMember struct {
+	pb.UnimplementedKVServer
+	pb.UnimplementedClusterServer
+	pb.UnimplementedLeaseServer
+	pb.UnimplementedMaintenanceServer
+	endpoint string
+	hung     atomic.Bool
+	refusal  atomic.Pointer[error] // of checks
+	checks   atomic.Int64
+	calls    atomic.Int64 // other than checks
+}
+
+func startStubMember(t *testing.T) *stubMember {
+	path := filepath.Join(t.TempDir(), "s")
+	m := &stubMember{endpoint: "unix://" + path}
+	m.refusal.Store(&rpctypes.ErrGRPCUserEmpty)
+	l := must(net.Listen("unix", path))(t)
+	s := grpc.NewServer()
+	pb.RegisterKVServer(s, m)
+	pb.RegisterClusterServer(s, m)
+	pb.RegisterLeaseServer(s, m)
+	pb.RegisterMaintenanceServer(s, m)
+	go s.Serve(l)
+	t.Cleanup(s.Stop)
+	return m
+}
+
+// serve counts a call, and blocks while the member is hung.
+func (m *stubMember) serve(ctx context.Context, count *atomic.Int64) {
+	count.Add(1)
+	for m.hung.Load() && ctx.Err() == nil {
+		waiting, cancel := context.WithTimeout(ctx, reconnectPauseMin)
+		<-waiting.Done()
+		cancel()
+	}
+}
+
+func (m *stubMember) MemberList(ctx context.Context, _ *pb.MemberListRequest) (*pb.MemberListResponse, error) {
+	m.serve(ctx, &m.checks)
+	return nil, *m.refusal.Load()
+}
+
+func (m *stubMember) Put(ctx context.Context, _ *pb.PutRequest) (*pb.PutResponse, error) {
+	m.serve(ctx, &m.calls)
+	return &pb.PutResponse{}, nil
+}
+
+func (m *stubMember) Range(ctx context.Context, _ *pb.RangeRequest) (*pb.RangeResponse, error) {
+	m.serve(ctx, &m.calls)
+	return &pb.RangeResponse{}, nil
+}
+
+func (m *stubMember) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
+	m.serve(ctx, &m.calls)
+	return &pb.DefragmentResponse{}, nil
+}
+
+func (m *stubMember) LeaseKeepAlive(stream keepAliveServer) error {
+	return relay(stream, func(r *pb.LeaseKeepAliveRequest) error {
+		m.serve(stream.Context(), &m.calls)
+		return stream.Send(&pb.LeaseKeepAliveResponse{ID: r.ID, TTL: 5})
+	})
+}
+
+// TestCallsOnHungMember: two members hang with a call in flight, and then the other member recovers.
+func TestCallsOnHungMember(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		call     func(context.Context, *clientv3.Client) error
+		want     codes.Code
+		repeated int64
+		early    bool // the call moves before the eviction
+		waits    bool // the call stays until the member recovers
+	}{
+		"write": {want: codes.Unavailable, call: func(ctx context.Context, c *clientv3.Client) error {
+			_, err := c.Put(ctx, "k", "v")
+			return err
+		}},
+		"read": {repeated: 1, call: func(ctx context.Context, c *clientv3.Client) error {
+			_, err := c.Get(ctx, "k")
+			return err
+		}},
+		"renewal": {repeated: 1, early: true, call: func(ctx context.Context, c *clientv3.Client) error {
+			_, err := c.KeepAliveOnce(ctx, 1)
+			return err
+		}},
+		"defragment": {waits: true, call: func(ctx context.Context, c *clientv3.Client) error {
+			_, err := pb.NewMaintenanceClient(c.ActiveConnection()).Defragment(ctx, &pb.DefragmentRequest{})
+			return err
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			sick, other := startStubMember(t), startStubMember(t)
+			client, log := startLoggedProxy(t, sick.endpoint, other.endpoint)
+			poll.Until(t, "checks", func() bool { return sick.checks.Load() > 0 && other.checks.Load() > 0 })
+			sick.hung.Store(true)
+			other.hung.Store(true)
+			done := make(chan error, 1)
+			ctx := testContext(t)
+			go func() { done <- c.call(ctx, client) }()
+			poll.Until(t, "the call", func() bool { return sick.calls.Load()+other.calls.Load() > 0 })
+			if other.calls.Load() > 0 {
+				sick, other = other, sick
+			}
+			other.hung.Store(false)
+			evicted := func() bool { return strings.Contains(log.String(), "is unhealthy") }
+			if c.waits {
+				poll.Until(t, "the eviction", evicted)
+				sick.hung.Store(false)
+			}
+			err := <-done
+			if status.Code(err) != c.want || sick.calls.Load() != 1 || other.calls.Load() != c.repeated {
+				t.Errorf("%v after %d calls to the hung member and %d to the other", err, sick.calls.Load(), other.calls.Load())
+			}
+			if c.early && evicted() {
+				t.Error("the call waited for the eviction")
+			}
+		})
+	}
+}
+
+// TestNewCallsFollowChecks: one of two members responds to checks with an error.
+func TestNewCallsFollowChecks(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		refusal error
+		calls   int64 // of four
+	}{
+		"no leader": {rpctypes.ErrGRPCNoLeader, 0},
+		"learner":   {rpctypes.ErrGRPCNotSupportedForLearner, 0},
+		"busy":      {rpctypes.ErrGRPCRequestTooManyRequests, 2},
+		"no method": {status.Error(codes.Unimplemented, "unknown method"), 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, other := startStubMember(t), startStubMember(t)
+			m.refusal.Store(&c.refusal)
+			client, _ := startLoggedProxy(t, m.endpoint, other.endpoint)
+			poll.Until(t, "checks", func() bool { return m.checks.Load() > 1 && other.checks.Load() > 1 })
+			for range 4 {
+				must(client.Put(testContext(t), "k", "v"))(t)
+			}
+			if got := m.calls.Load(); got != c.calls {
+				t.Errorf("the member got %d of 4 calls, want %d", got, c.calls)
+			}
+		})
+	}
+}

@@ -1,0 +1,116 @@
+package tcpproxy
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/server/internal/steering"
+)
+
+// readinessBytesMax bounds the response of /readyz.
+const readinessBytesMax = 4 << 10
+
+// readiness requests one member's /readyz. It keeps its connection open, so that the check also works at a member that
+// accepts no more connections.
+type readiness struct {
+	address   string
+	transport *http.Transport
+	// schemes are tried in order, and the last one that worked is first. Initially TLS is first, because members log
+	// plaintext at a TLS port, but not the reverse.
+	schemes []string
+}
+
+// followHealth starts the checks of all members. They end with ctx.
+func (p *Proxy) followHealth(ctx context.Context) {
+	monitor := steering.NewMonitor(p.Log)
+	for _, m := range p.pool.members {
+		m.health = monitor.Add(m.Address)
+	}
+	for _, m := range p.pool.members {
+		r := p.newReadiness(m.Address)
+		p.work.Go(func() {
+			defer r.transport.CloseIdleConnections()
+			m.health.Run(ctx, r.check)
+		})
+	}
+}
+
+func (p *Proxy) newReadiness(address string) *readiness {
+	host, _, err := net.SplitHostPort(address)
+	if err == nil && p.HealthPort != 0 {
+		address = net.JoinHostPort(host, strconv.Itoa(int(p.HealthPort)))
+	}
+	return &readiness{address: address, schemes: []string{"https", "http"}, transport: &http.Transport{
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			conn, err := p.dial(ctx, address)
+			if err != nil {
+				return nil, fmt.Errorf("%w: %w", steering.ErrUnreachable, err)
+			}
+			return conn, nil
+		},
+		// The check sends no secret, and only chooses among endpoints. Clients verify the member themselves.
+		TLSClientConfig:     &tls.Config{InsecureSkipVerify: true},
+		TLSHandshakeTimeout: dialTimeout,
+	}}
+}
+
+// check implements steering.Check.
+func (r *readiness) check(ctx context.Context) error {
+	var failures []string
+	for i, scheme := range r.schemes {
+		code, body, err := r.get(ctx, scheme)
+		if errors.Is(err, steering.ErrUnreachable) || ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
+		}
+		if err != nil {
+			failures = append(failures, scheme+": "+err.Error())
+			continue
+		}
+		if code != http.StatusOK && code != http.StatusServiceUnavailable {
+			failures = append(failures, fmt.Sprintf("%s: status %d", scheme, code))
+			continue
+		}
+		if i > 0 {
+			slices.Reverse(r.schemes)
+		}
+		if code == http.StatusOK {
+			return nil
+		}
+		return fmt.Errorf("/readyz failed: %s", failedCheck(body))
+	}
+	return fmt.Errorf("%w from /readyz (%s): if the member requires client certificates, set --health-port to the port of its --listen-metrics-urls",
+		steering.ErrUnsupported, strings.Join(failures, "; "))
+}
+
+func (r *readiness) get(ctx context.Context, scheme string) (code int, body string, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "/readyz", nil)
+	if err != nil {
+		return 0, "", err
+	}
+	request.URL.Scheme, request.URL.Host = scheme, r.address
+	response, err := r.transport.RoundTrip(request)
+	if err != nil {
+		return 0, "", err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(response.Body, readinessBytesMax))
+	return response.StatusCode, string(text), err
+}
+
+// failedCheck returns the line of the first failed check in a response of /readyz, or else the whole response.
+func failedCheck(body string) string {
+	for line := range strings.Lines(body) {
+		if failed, ok := strings.CutPrefix(line, "[-]"); ok {
+			return strings.TrimSpace(failed)
+		}
+	}
+	return strings.TrimSpace(body)
+}
