@@ -89,6 +89,7 @@ type stubMember struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedLeaseServer
 	pb.UnimplementedMaintenanceServer
+	pb.UnimplementedWatchServer
 	endpoint string
 	hung     atomic.Bool
 	refusal  atomic.Pointer[error] // of checks
@@ -106,6 +107,7 @@ func startStubMember(t *testing.T) *stubMember {
 	pb.RegisterClusterServer(s, m)
 	pb.RegisterLeaseServer(s, m)
 	pb.RegisterMaintenanceServer(s, m)
+	pb.RegisterWatchServer(s, m)
 	go s.Serve(l)
 	t.Cleanup(s.Stop)
 	return m
@@ -146,6 +148,29 @@ func (m *stubMember) LeaseKeepAlive(stream keepAliveServer) error {
 		m.serve(stream.Context(), &m.calls)
 		return stream.Send(&pb.LeaseKeepAliveResponse{ID: r.ID, TTL: 5})
 	})
+}
+
+// Watch ends its first stream with "no leader", and creates the watches of later streams.
+func (m *stubMember) Watch(stream grpc.BidiStreamingServer[pb.WatchRequest, pb.WatchResponse]) error {
+	if m.calls.Add(1) == 1 {
+		return rpctypes.ErrGRPCNoLeader
+	}
+	return relay(stream, func(r *pb.WatchRequest) error {
+		return stream.Send(&pb.WatchResponse{Header: &pb.ResponseHeader{}, WatchId: r.GetCreateRequest().GetWatchId(), Created: true})
+	})
+}
+
+// A member may report "no leader" to a watch before any check fails. The client doesn't get that error while another
+// member is ready.
+func TestWatchOutlivesOneMembersLeader(t *testing.T) {
+	t.Parallel()
+	a, b := startStubMember(t), startStubMember(t)
+	client, _ := startLoggedProxy(t, a.endpoint, b.endpoint)
+	poll.Until(t, "checks", func() bool { return a.checks.Load() > 1 && b.checks.Load() > 1 })
+	stream := must(pb.NewWatchClient(client.ActiveConnection()).Watch(clientv3.WithRequireLeader(testContext(t))))(t)
+	if r := create(t, stream, &pb.WatchCreateRequest{Key: []byte("k")}); !r.Created || r.Canceled {
+		t.Error(r)
+	}
 }
 
 // TestCallsOnHungMember: two members hang with a call in flight, and then the other member recovers.

@@ -105,6 +105,7 @@ func TestGatewaySurvivesMemberKill(t *testing.T) {
 // TestProxiesLeavePausedMember: each member in turn is paused, so one of them carries the client's streams. Writes and
 // the watch continue, and the lease survives.
 func TestProxiesLeavePausedMember(t *testing.T) {
+	needsHoldfast(t)
 	t.Parallel()
 	for mode, ready := range map[string]string{"gateway": "ready to proxy client requests", "grpc-proxy": "started gRPC proxy"} {
 		t.Run(mode, func(t *testing.T) {
@@ -115,11 +116,16 @@ func TestProxiesLeavePausedMember(t *testing.T) {
 			session := must(concurrency.NewSession(client, concurrency.WithTTL(15)))(t)
 			watch := client.Watch(ctx, "k", clientv3.WithCreatedNotify())
 			<-watch
-			for i, m := range c.Members {
+			for _, m := range c.Members {
+				before := len(p.log.String())
+				logged := func(message string) func() bool {
+					line := fmt.Sprintf(`%s","address":%q`, message, strings.TrimPrefix(m.ClientURL, "http://"))
+					return func() bool { return strings.Contains(p.log.String()[before:], line) }
+				}
 				if err := m.Pause(); err != nil {
 					t.Fatal(err)
 				}
-				poll.Until(t, "the eviction", func() bool { return strings.Count(p.log.String(), "is unhealthy") > i })
+				poll.Until(t, "the eviction", logged("moving its clients to other members"))
 				retry(ctx, t, func(ctx context.Context) error { // the client may not have noticed its closed connection yet
 					_, err := client.Get(ctx, "k")
 					return err
@@ -133,7 +139,7 @@ func TestProxiesLeavePausedMember(t *testing.T) {
 				if err := m.Resume(); err != nil {
 					t.Fatal(err)
 				}
-				poll.Until(t, "the recovery", func() bool { return strings.Count(p.log.String(), "healthy again") > i })
+				poll.Until(t, "the recovery", logged("healthy again"))
 			}
 			p.stop(t)
 		})

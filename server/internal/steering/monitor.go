@@ -98,7 +98,7 @@ func (m *Member) Evicted() context.Context {
 	return m.evicted.next()
 }
 
-// Late returns a context that ends when a check of the member is next late or fails, while another member is ready. It
+// Late returns a context that ends when the member is next Slow or Failing while another member is ready. It
 // suits streams that move at no cost, and can't wait for an eviction.
 func (m *Member) Late() context.Context {
 	m.monitor.mu.Lock()
@@ -149,6 +149,11 @@ func (m *Member) passed(began time.Time) {
 		m.readySince = time.Now()
 	}
 	m.readyAt = began
+	for other := range m.monitor.members {
+		if other != m && other.Rank() >= Slow {
+			other.late.fire()
+		}
+	}
 	if m.sick && time.Since(m.readySince) < m.hold {
 		m.setRank(Recovering)
 		return

@@ -141,6 +141,22 @@ func TestUnreachableAfterTimeoutIsEvicted(t *testing.T) {
 	})
 }
 
+// The leader hangs, so all checks are late until the others have elected a successor.
+func TestLateAfterElection(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, members []*fake, _ *proc.Output) {
+		for _, m := range members {
+			m.set(hangs)
+		}
+		time.Sleep(2 * time.Second)
+		late := members[0].Late()
+		members[1].set(passes)
+		time.Sleep(700 * time.Millisecond)
+		if late.Err() == nil {
+			t.Error("renewals wait for the eviction")
+		}
+	})
+}
+
 // A member that is ready for 5 s at a time soon gets no more clients, and returns once it stays ready.
 func TestRelapsesDelayReturn(t *testing.T) {
 	simulate(t, 3, func(t *testing.T, members []*fake, log *proc.Output) {
