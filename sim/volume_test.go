@@ -33,3 +33,17 @@ func TestOnlySeedsDrawVolumes(t *testing.T) {
 		t.Errorf("scenario: %v, %d checks", r.Failure, r.Count["small volumes checked"])
 	}
 }
+
+// A part of this volume is too small for a segment, but has room for a snapshot. Check V10 therefore fails unless the
+// member takes a snapshot when its WAL is full.
+func TestFullMemberUsesRestOfVolume(t *testing.T) {
+	wantScenarioPasses(t, `
+nodes 1
+set Replica.SegmentBytes 65536
+expect leader
+volume 1 size 370000 unreported
+load put rate 100/s size 20
+wait 2s
+load off
+`)
+}

@@ -121,6 +121,8 @@ type Config struct {
 	// each of which stays open. 0 means no limit.
 	DiskBudgetBytes int64
 	SegmentFilesMax int
+	// LogHasOwnVolume is true if LogDir is on another file system than Dir. The WAL then leaves no room for snapshots.
+	LogHasOwnVolume bool
 	// SnapshotBenches holds reusable buffers for writing snapshots. Replicas that run on the same goroutine
 	// may share it. If it is nil, the replica allocates its own.
 	SnapshotBenches *snapshot.Benches

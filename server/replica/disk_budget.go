@@ -58,7 +58,11 @@ func (s *snapshots) budget(c *Core) diskBudget {
 	}
 	inSegments := func(bytes int64) int { return int(min(max(bytes, 0)/c.cfg.SegmentBytes, segmentsUnlimited)) }
 	next := s.nextBytes()
-	files := inSegments(s.diskBytes - max(s.olderBytes, next) - max(s.bytes, next) - next)
+	forSnapshots := max(s.olderBytes, next) + max(s.bytes, next) + next
+	if c.cfg.LogHasOwnVolume {
+		forSnapshots = s.olderBytes + s.bytes // diskBytes includes these files
+	}
+	files := inSegments(s.diskBytes - forSnapshots)
 	segments := files - 2 - inSegments(next/2) // see signalLate
 	interval := max((segments-1)/2, inSegments(next/4)+1)
 	return diskBudget{interval: interval, segments: max(segments, 2*interval+1), files: files}

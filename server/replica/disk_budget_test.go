@@ -186,3 +186,16 @@ func TestSparesYieldToShrinkingDisk(t *testing.T) {
 		t.Errorf("%d spares, then %d", before, after)
 	}
 }
+
+// A volume that holds only the WAL needs no room for the next snapshot.
+func TestWALMayFillItsOwnVolume(t *testing.T) {
+	const volume = 4 << 20
+	m := newMetered(t, 1, 0, func(cfg *Config) { cfg.LogHasOwnVolume = true })
+	m.grow(1 << 20)
+	core := m.r.Core
+	m.queue = append(m.queue, DiskSpaceEvent{Bytes: volume + core.snaps.olderBytes + core.snaps.bytes})
+	m.c.settle()
+	if got, want := core.snaps.budget(core).files, int(volume/core.cfg.SegmentBytes); got != want {
+		t.Errorf("room for %d segments, want %d", got, want)
+	}
+}

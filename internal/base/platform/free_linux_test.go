@@ -13,3 +13,13 @@ func TestFreeSpaceCountsFragments(t *testing.T) {
 		}
 	}
 }
+
+func TestSameVolume(t *testing.T) {
+	dir := t.TempDir()
+	if !SameVolume(dir, dir+"/not/yet") {
+		t.Error("a new directory is not on its parent's volume")
+	}
+	if SameVolume(dir, "/proc/self") {
+		t.Error("/proc is on the volume of the temporary directory")
+	}
+}
