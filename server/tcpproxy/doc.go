@@ -19,7 +19,7 @@
 //
 // The proxy requests each member's /readyz over a separate connection, and package steering compares
 // the results. Health takes precedence over priority. The proxy closes the connections of an evicted
-// member, so that its clients reconnect as they do after a crash.
+// Holdfast member, so that its clients reconnect as they do after a crash.
 //
 // # Closing connections
 //

@@ -3,6 +3,7 @@ package tcpproxy
 import (
 	"cmp"
 	"sync"
+	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/server/internal/steering"
 )
@@ -22,6 +23,9 @@ type member struct {
 	// take turns together add up to 0 between turns.
 	credit int
 	health *steering.Member // nil until the checks start
+	// closable is true if the last response of /readyz came from Holdfast. etcd's checks also hang during a
+	// defragmentation, whose caller must keep its connection.
+	closable atomic.Bool
 }
 
 func (m *member) rank() steering.Rank {

@@ -114,8 +114,10 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn) {
 		return
 	}
 	release := context.AfterFunc(m.health.Evicted(), func() {
-		client.Close()
-		server.Close()
+		if m.closable.Load() {
+			client.Close()
+			server.Close()
+		}
 	})
 	defer release()
 	copyBothWays(client, server)

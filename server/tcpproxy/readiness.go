@@ -21,6 +21,7 @@ const readinessBytesMax = 4 << 10
 // readiness requests one member's /readyz. It keeps its connection open, so that the check also works at a member that
 // accepts no more connections.
 type readiness struct {
+	member    *member
 	address   string
 	transport *http.Transport
 	// schemes are tried in order, and the last one that worked is first. Initially TLS is first, because members log
@@ -35,7 +36,7 @@ func (p *Proxy) followHealth(ctx context.Context) {
 		m.health = monitor.Add(m.Address)
 	}
 	for _, m := range p.pool.members {
-		r := p.newReadiness(m.Address)
+		r := p.newReadiness(m)
 		p.work.Go(func() {
 			defer r.transport.CloseIdleConnections()
 			m.health.Run(ctx, r.check)
@@ -43,12 +44,13 @@ func (p *Proxy) followHealth(ctx context.Context) {
 	}
 }
 
-func (p *Proxy) newReadiness(address string) *readiness {
+func (p *Proxy) newReadiness(m *member) *readiness {
+	address := m.Address
 	host, _, err := net.SplitHostPort(address)
 	if err == nil && p.HealthPort != 0 {
 		address = net.JoinHostPort(host, strconv.Itoa(int(p.HealthPort)))
 	}
-	return &readiness{address: address, schemes: []string{"https", "http"}, transport: &http.Transport{
+	return &readiness{member: m, address: address, schemes: []string{"https", "http"}, transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			conn, err := p.dial(ctx, address)
 			if err != nil {
@@ -101,6 +103,7 @@ func (r *readiness) get(ctx context.Context, scheme string) (code int, body stri
 		return 0, "", err
 	}
 	defer response.Body.Close()
+	r.member.closable.Store(response.Header.Get("Server") == "holdfast")
 	text, err := io.ReadAll(io.LimitReader(response.Body, readinessBytesMax))
 	return response.StatusCode, string(text), err
 }

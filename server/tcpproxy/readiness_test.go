@@ -24,6 +24,7 @@ type webMember struct {
 	*httptest.Server
 	status atomic.Int64 // of /readyz; 0 for no response
 	checks atomic.Int64
+	etcd   atomic.Bool
 	log    proc.Output
 }
 
@@ -42,6 +43,9 @@ func startWebMember(t *testing.T, name, address string, secure *tls.Config) *web
 			return
 		}
 		m.checks.Add(1)
+		if !m.etcd.Load() {
+			w.Header().Set("Server", "holdfast")
+		}
 		if status := m.status.Load(); status != 0 {
 			w.WriteHeader(int(status))
 			return
@@ -115,6 +119,7 @@ func TestClientsLeaveUnhealthyMember(t *testing.T) {
 			if names += nameAt(second); names != "ab" {
 				t.Fatal(names)
 			}
+			a.awaitChecks(t, 2)
 			a.status.Store(c.status)
 			poll.Until(t, "the connection to close", func() bool { return nameAt(first) == "" })
 			if got := nameAt(second) + nextNames(open); got != "bbbbb" {
@@ -126,6 +131,23 @@ func TestClientsLeaveUnhealthyMember(t *testing.T) {
 				t.Errorf("the members logged: %s", text)
 			}
 		})
+	}
+}
+
+// A defragmentation blocks etcd's checks. The member gets no new connections, and the caller keeps its connection.
+func TestEtcdKeepsOpenConnections(t *testing.T) {
+	t.Parallel()
+	a, b := startWebMember(t, "a", "127.0.0.1:0", nil), startWebMember(t, "b", "127.0.0.1:0", nil)
+	a.etcd.Store(true)
+	p := startProxy(t, time.Minute, a.address(), b.address())
+	conn := dial(t, p.address())
+	before := nameAt(conn)
+	a.awaitChecks(t, 2)
+	a.status.Store(0)
+	poll.Until(t, "the eviction", func() bool { return strings.Contains(p.log.String(), "a member is unhealthy") })
+	b.awaitChecks(t, 2)
+	if got := before + nameAt(conn) + nextNames(func() net.Conn { return dial(t, p.address()) }); got != "aabbbb" {
+		t.Errorf("%q responded", got)
 	}
 }
 

@@ -30,8 +30,9 @@ An unreachable endpoint gets no connections and is probed every --retry-delay. W
 records, and each endpoint must present a certificate for the domain.
 
 The gateway checks each member's /readyz. While another member is ready, an unready
-or hung member gets no connections, and its connections are closed. If the members
-require client certificates, set --health-port to the port of --listen-metrics-urls.
+or hung member gets no connections, and an unready Holdfast member's connections are
+closed. If the members require client certificates, set --health-port to the port of
+--listen-metrics-urls.
 
 Otherwise a connection stays with its endpoint. To balance individual requests and
 reduce the load on members, use "holdfast grpc-proxy".`

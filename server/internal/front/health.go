@@ -230,6 +230,7 @@ func (h *healthHandler) probe(w http.ResponseWriter, r *http.Request, p probe, o
 	}
 	report, failed := h.run(ctx, checks)
 	h.metrics.Probed(!failed)
+	w.Header().Set("Server", "holdfast") // package tcpproxy reads this header
 	if failed {
 		http.Error(w, report, http.StatusServiceUnavailable)
 		return
