@@ -122,6 +122,7 @@ func (a *Addresses) waitingProbes() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/"+livez.name, func(page http.ResponseWriter, _ *http.Request) { _, _ = page.Write([]byte("ok\n")) })
 	mux.HandleFunc("/"+readyz.name, func(page http.ResponseWriter, _ *http.Request) {
+		nameServer(page)
 		http.Error(page, "[-]linearizable_read failed: "+a.why.Load().String(), http.StatusServiceUnavailable)
 	})
 	mux.HandleFunc("/health", func(page http.ResponseWriter, _ *http.Request) {

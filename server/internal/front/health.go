@@ -230,7 +230,7 @@ func (h *healthHandler) probe(w http.ResponseWriter, r *http.Request, p probe, o
 	}
 	report, failed := h.run(ctx, checks)
 	h.metrics.Probed(!failed)
-	w.Header().Set("Server", "holdfast") // package tcpproxy reads this header
+	nameServer(w)
 	if failed {
 		http.Error(w, report, http.StatusServiceUnavailable)
 		return
@@ -242,6 +242,9 @@ func (h *healthHandler) probe(w http.ResponseWriter, r *http.Request, p probe, o
 	}
 	fmt.Fprint(w, "ok\n")
 }
+
+// nameServer tells the gateway (package tcpproxy) that a probe's response comes from Holdfast.
+func nameServer(w http.ResponseWriter) { w.Header().Set("Server", "holdfast") }
 
 // ready reports whether /readyz would pass.
 func (h *healthHandler) ready(ctx context.Context) bool {
