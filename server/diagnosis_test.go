@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -116,4 +117,33 @@ func TestRepeatedFailureIsLoggedOnce(t *testing.T) {
 		t.Errorf("%d lines", lines)
 	}
 	awaitTop(t, c.members[0], func(top *diagnosis.Top) bool { return top.Failed[0].Count == 100 })
+}
+
+// The poller sends more requests and bytes than the writer, but the writer's events cost more than both.
+func TestTopChargesEventsToTheirKey(t *testing.T) {
+	const watchers = 100
+	c := newCluster(t, 1)
+	client := c.client()
+	for range watchers {
+		<-client.Watch(t.Context(), "flapping", clientv3.WithCreatedNotify())
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var load sync.WaitGroup
+	defer load.Wait()
+	defer cancel()
+	load.Go(func() {
+		for ctx.Err() == nil { // a failed request only delays the result
+			_, _ = client.Put(ctx, "flapping", "value")
+			_, _ = client.Get(ctx, "config")
+			_, _ = client.Get(ctx, "config")
+		}
+	})
+	awaitTop(t, c.members[0], func(top *diagnosis.Top) bool {
+		puts := slices.IndexFunc(top.Keys, func(k diagnosis.BusyKey) bool { return k.Method == "Put" })
+		if puts < 0 {
+			return false
+		}
+		first, perPut := top.Keys[0], top.Keys[0].Requests/top.Keys[puts].Requests
+		return first.Text == "flapping" && first.Method == diagnosis.WatchEvent && first.Client.Host == "127.0.0.1" && perPut > watchers/2 && perPut < 2*watchers
+	})
 }

@@ -201,7 +201,19 @@ func (w *watchSender) send(responses []mvcc.WatchResponse) error {
 		}
 	}
 	w.returnCredit(creditOf(responses))
+	if w.watchers.shown.Observed() {
+		w.chargeKeys(responses)
+	}
 	return nil
+}
+
+// chargeKeys counts the events that were sent among the busiest keys of top.
+func (w *watchSender) chargeKeys(responses []mvcc.WatchResponse) {
+	for i := range responses {
+		for _, ev := range responses[i].Events {
+			w.watchers.shown.AddEvent(ev.KV.Key, eventSize(ev))
+		}
+	}
 }
 
 // returnCredit grants credit once it amounts to an eighth of watchCredit, because each grant wakes the apply actor.

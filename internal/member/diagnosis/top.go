@@ -45,6 +45,8 @@ type Top struct {
 	// Slow and Failed are the latest such requests, newest first. They may be older than the interval.
 	Slow   []Request `json:"slow"`
 	Failed []Request `json:"failed"`
+	// Notices has a line for each member that is near its connection limit.
+	Notices []string `json:"notices,omitempty"`
 }
 
 // Others stands for the hosts or users that a member has no room to tell apart.
@@ -177,6 +179,9 @@ func (t *Top) RankClients(q *TopRequest) {
 	t.Clients = append([]Client{}, groups[:min(len(groups), q.Limit)]...)
 	t.MoreClients += len(groups) - len(t.Clients)
 }
+
+// WatchEvent is the method of a BusyKey that counts events. Each event counts as a request for each watcher that gets it.
+const WatchEvent = "WatchEvent"
 
 // BusyKey estimates the requests of one method for a key, or for the keys with a prefix.
 type BusyKey struct {

@@ -64,6 +64,18 @@ type Watches struct {
 	Sending atomic.Int64
 	// Failed reports a watch that was refused, or canceled by the member. key is nil if it is unknown.
 	Failed func(key []byte, err error)
+	// Registry receives the events that are sent. It may be nil.
+	Registry *Registry
+
+	client diagnosis.Identity // set by Account.Show, before the first response is sent
+}
+
+// Observed reports whether a call of Top is in progress.
+func (w *Watches) Observed() bool { return w.Registry != nil && w.Registry.Observed() }
+
+// AddEvent charges an event that was sent to one watcher to the event's key. The caller has checked Observed.
+func (w *Watches) AddEvent(key []byte, bytes int) {
+	w.Registry.AddKey(key, &diagnosis.BusyKey{Method: diagnosis.WatchEvent, Client: w.client, Requests: 1, Bytes: float64(bytes)})
 }
 
 // WatchesOf returns the description of the watch stream with that context. It never returns nil.
@@ -82,6 +94,7 @@ func (a *Account) Show(w *Watches) (closed func()) {
 		a.watches = map[*Watches]struct{}{}
 	}
 	a.watches[w] = struct{}{}
+	w.client = a.Identity
 	return func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()

@@ -26,7 +26,8 @@ const (
 
 // keyTable estimates the busiest keys and prefixes in fixed memory. A row that was dropped starts again at zero.
 type keyTable struct {
-	requests atomic.Int64
+	// Events are counted apart, so that one change with many watchers doesn't use up exactRequests.
+	requests, events atomic.Int64
 
 	mu   sync.Mutex
 	rows map[keyID]*diagnosis.BusyKey
@@ -38,8 +39,11 @@ type keyID struct {
 }
 
 func (t *keyTable) add(key []byte, request *diagnosis.BusyKey) {
-	factor := 1.0
-	if t.requests.Add(1) > exactRequests {
+	factor, seen := 1.0, &t.requests
+	if request.Method == diagnosis.WatchEvent {
+		seen = &t.events
+	}
+	if seen.Add(1) > exactRequests {
 		if factor = max(sampleWeight/request.Weight(), 1); rand.Float64()*factor >= 1 {
 			return
 		}

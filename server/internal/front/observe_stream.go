@@ -22,7 +22,7 @@ func (f *Front) observeStream(next grpc.StreamServerInterceptor) grpc.StreamServ
 		s := &observedStream{ServerStream: ss, observed: observed{front: f, path: info.FullMethod}, oneRequest: !info.IsClientStream}
 		s.trace.Context = ss.Context()
 		if s.path == pb.Watch_Watch_FullMethodName {
-			s.trace.Watches = &activity.Watches{Failed: func(key []byte, err error) { s.fail(&pb.WatchCreateRequest{Key: key}, err) }}
+			s.trace.Watches = &activity.Watches{Registry: f.activity, Failed: func(key []byte, err error) { s.fail(&pb.WatchCreateRequest{Key: key}, err) }}
 		}
 		err := next(srv, s, info, handler)
 		if err != nil && ss.Context().Err() == nil && status.Code(err) != codes.Canceled && !f.draining() {
