@@ -151,6 +151,8 @@ type Config struct {
 	TokenAssigned func(state.Token)
 	// AuthAudit is passed to [state.Options]. The apply actor calls it, also while it replays the WAL.
 	AuthAudit func(index uint64, by auth.Caller, change auth.Change)
+	// LeaseAudit, if set, is called like that of [state.Options], with the lease's last renewal.
+	LeaseAudit func(state.LeaseEnd, LastRenewal)
 
 	// LoadRunner, if set, decodes a snapshot's blocks in parallel. If it is nil, they are decoded
 	// sequentially, with the same result.

@@ -49,6 +49,43 @@ func (a *Apply) leaseChanged(c state.LeaseChange) {
 	}
 }
 
+// LastRenewal is a member's knowledge of the last renewal of a lease. Only the leader serves renewals.
+type LastRenewal struct {
+	Kind RenewalKind
+	Age  time.Duration // set only for RenewedAt
+}
+
+// RenewalKind says how much is known about the last renewal of a lease.
+type RenewalKind uint8
+
+const (
+	// RenewalUnknown: this member isn't the leader.
+	RenewalUnknown RenewalKind = iota
+	// NeverRenewed: the lease was granted in this leader's term, and no renewal has followed.
+	NeverRenewed
+	// NotRenewedHere: this leader has served no renewal in its term. An earlier leader may have.
+	NotRenewedHere
+	// Renewed: this leader has served a renewal, but the lease's deadline doesn't show when.
+	Renewed
+	// RenewedAt: this leader has served the last renewal, LastRenewal.Age ago.
+	RenewedAt
+)
+
+// auditLease reports the end of a lease. The time of the last renewal follows from the lease's deadline, so that
+// a renewal stores nothing more.
+func (a *Apply) auditLease(end state.LeaseEnd) {
+	if a.cfg.LeaseAudit == nil {
+		return
+	}
+	kind, deadline := a.lessor.lastRenewal()
+	last := LastRenewal{Kind: kind}
+	if kind == RenewedAt {
+		ticks := a.now + a.leaseTicks(end.Lease.TTL) - deadline
+		last.Age = time.Duration(ticks) * time.Duration(a.cfg.TickMicros) * time.Microsecond
+	}
+	a.cfg.LeaseAudit(end, last)
+}
+
 // keepAlive renews a lease and returns the reply for the client. It fails unless this member still leads in
 // round.Term, the term in which a quorum confirmed its leadership. The new deadline is measured from now, not from
 // the request's arrival, because the client may measure the TTL from when it receives the reply.
@@ -60,7 +97,7 @@ func (a *Apply) keepAlive(id int64, round *readyEvent) Reply {
 	if !ok || a.lessor.revoking(id) {
 		return Reply{TTL: -1, Term: round.Term}
 	}
-	a.lessor.extend(id, a.now+a.leaseTicks(lease.TTL))
+	a.lessor.renew(id, a.now+a.leaseTicks(lease.TTL))
 	reply := Reply{TTL: lease.TTL, GrantedTTL: lease.TTL, Term: round.Term}
 	if lease.Remaining > 0 || a.lessor.checkpointed(id) {
 		reply.GrantedTTL = 0

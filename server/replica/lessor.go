@@ -26,11 +26,16 @@ import (
 type lessor struct {
 	term raft.Term // the term in which this member leads, or 0
 	// byID and queue both contain every deadline: byID is ordered by lease ID, and queue by expiry tick. Both are nil
-	// unless this member is the leader. A change to a deadline's flags may be stored in byID only, so flags must be
-	// read from there.
+	// unless this member is the leader.
 	byID, queue *sorted.Set[leaseDeadline]
 	// waiting holds the renewals that defer an expiry (renewals.go), by lease. It is never ranged over.
 	waiting map[int64]waitingRenewal
+	// missed holds the deadlines that renewed leases had before their expiry was proposed. It is never ranged over.
+	missed map[int64]uint64
+	// removed is the deadline that remove has discarded last, as it was before the expiry was proposed.
+	removed leaseDeadline
+	// anyCheckpoint is true once a lease has had the flag leaseCheckpointed. Until then, a renewal saves a lookup.
+	anyCheckpoint bool
 }
 
 // leaseDeadline is a lease's deadline, packed into 16 bytes because there may be tens of millions of leases.
@@ -45,6 +50,11 @@ const (
 	// leaseCheckpointed means that the lease's remaining TTL has been proposed for the log (a checkpoint) since the
 	// lease last had its full TTL.
 	leaseCheckpointed
+	// leaseRenewed means that this leader has served a renewal.
+	leaseRenewed
+	// leaseShifted means that neither the grant nor the last renewal has set the deadline, but a change of leader, a
+	// checkpoint or a waiting renewal. No decision depends on this flag or on leaseRenewed.
+	leaseShifted
 
 	leaseFlagBits = iota
 	leaseFlags    = 1<<leaseFlagBits - 1
@@ -55,7 +65,7 @@ func (d leaseDeadline) tick() uint64 { return d.bits >> leaseFlagBits }
 // lead resets the lessor when this member becomes the leader of term. The caller then adds the deadlines.
 func (l *lessor) lead(term raft.Term) {
 	*l = lessor{
-		term: term, waiting: map[int64]waitingRenewal{},
+		term: term, waiting: map[int64]waitingRenewal{}, missed: map[int64]uint64{},
 		byID: sorted.New(func(a, b leaseDeadline) int { return cmp.Compare(a.id, b.id) }),
 		// Order by tick, then by ID, so that the order of expiry is deterministic.
 		queue: sorted.New(func(a, b leaseDeadline) int {
@@ -88,13 +98,30 @@ func (l *lessor) get(id int64) (d leaseDeadline, ok bool) {
 // set sets a lease's deadline, which may be earlier than its current deadline.
 func (l *lessor) set(id int64, tick uint64) {
 	old, had := l.get(id)
+	old.bits |= leaseShifted
 	l.replace(old, had, id, tick)
 }
 
 // extend sets a lease's deadline, unless its current deadline is later.
 func (l *lessor) extend(id int64, tick uint64) {
-	if old, had := l.get(id); !had || old.tick() < tick {
+	old, had := l.get(id)
+	if had {
+		old.bits |= leaseShifted
+	}
+	if !had || old.tick() < tick {
 		l.replace(old, had, id, tick)
+	}
+}
+
+// renew is like extend, and records that a renewal is the cause.
+func (l *lessor) renew(id int64, tick uint64) {
+	old, had := l.get(id)
+	d := leaseDeadline{id: id, bits: old.bits&^leaseShifted | leaseRenewed}
+	if old.tick() > tick {
+		d.bits |= leaseShifted
+	}
+	if d != old || old.tick() < tick {
+		l.replace(d, had, id, max(old.tick(), tick))
 	}
 }
 
@@ -111,10 +138,33 @@ func (l *lessor) replace(old leaseDeadline, had bool, id int64, tick uint64) {
 
 // remove discards a lease's deadline.
 func (l *lessor) remove(id int64) {
-	if d, had := l.byID.Delete(leaseDeadline{id: id}); had {
+	d, had := l.byID.Delete(leaseDeadline{id: id})
+	if had {
 		l.queue.Delete(d)
 	}
 	delete(l.waiting, id)
+	if tick, ok := l.missed[id]; ok {
+		d.bits = tick<<leaseFlagBits | d.bits&leaseFlags
+		delete(l.missed, id)
+	}
+	l.removed = d
+}
+
+// lastRenewal describes the last renewal of the lease that was removed last. For RenewedAt, it also returns the
+// deadline that the renewal set.
+func (l *lessor) lastRenewal() (kind RenewalKind, deadline uint64) {
+	if l.term == 0 {
+		return RenewalUnknown, 0
+	}
+	switch l.removed.bits & (leaseRenewed | leaseShifted) {
+	case leaseRenewed:
+		return RenewedAt, l.removed.tick()
+	case leaseRenewed | leaseShifted:
+		return Renewed, 0
+	case leaseShifted:
+		return NotRenewedHere, 0
+	}
+	return NeverRenewed, 0
 }
 
 // live reports whether the lease exists, and its expiry has not been proposed.
@@ -162,6 +212,9 @@ func (l *lessor) revoking(id int64) bool {
 // checkpointed reports whether a checkpoint of the lease's remaining TTL has been proposed since the lease last had
 // its full TTL.
 func (l *lessor) checkpointed(id int64) bool {
+	if !l.anyCheckpoint {
+		return false
+	}
 	d, _ := l.get(id)
 	return d.bits&leaseCheckpointed != 0
 }
@@ -170,7 +223,8 @@ func (l *lessor) checkpointed(id int64) bool {
 func (l *lessor) setCheckpointed(id int64, on bool) {
 	if d, ok := l.get(id); ok && on != (d.bits&leaseCheckpointed != 0) {
 		d.bits ^= leaseCheckpointed
-		l.byID.Put(d)
+		l.replace(d, true, id, d.tick())
+		l.anyCheckpoint = true
 	}
 }
 
@@ -181,12 +235,14 @@ func (l *lessor) expired(due, retry uint64) (id int64, again, ok bool) {
 	if l.term == 0 {
 		return 0, false, false
 	}
-	first, ok := l.queue.Min()
-	if !ok || first.tick() > due {
+	d, ok := l.queue.Min()
+	if !ok || d.tick() > due {
 		return 0, false, false
 	}
-	d, _ := l.get(first.id)
 	again = d.bits&leaseRevoking != 0
+	if !again && d.bits&leaseRenewed != 0 {
+		l.missed[d.id] = d.tick()
+	}
 	d.bits |= leaseRevoking
 	l.replace(d, true, d.id, retry)
 	return d.id, again, true

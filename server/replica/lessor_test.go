@@ -30,6 +30,18 @@ func lessorModel(t *rapid.T) {
 			l.extend(i, tick)
 			model[i] = max(model[i], tick)
 		},
+		"renew": func(t *rapid.T) {
+			i, tick := id.Draw(t, "id"), rapid.Uint64Range(0, 40).Draw(t, "tick")
+			l.renew(i, tick)
+			model[i] = max(model[i], tick)
+		},
+		"checkpoint": func(t *rapid.T) {
+			i, on := id.Draw(t, "id"), rapid.Bool().Draw(t, "on")
+			l.setCheckpointed(i, on)
+			if _, exists := model[i]; l.checkpointed(i) != (on && exists) {
+				t.Fatalf("checkpointed(%d) after setting it to %v", i, on)
+			}
+		},
 		"remove": func(t *rapid.T) {
 			i := id.Draw(t, "id")
 			l.remove(i)
@@ -64,6 +76,12 @@ func lessorModel(t *rapid.T) {
 					t.Fatalf("remaining(%d) = %d, %v; want %d", i, left, ok, want)
 				}
 			}
+			l.queue.Ascend(func(d leaseDeadline) bool {
+				if other, _ := l.get(d.id); other != d {
+					t.Fatalf("the queue has %+v, and byID has %+v", d, other)
+				}
+				return true
+			})
 			if l.queue.Len() != len(model) || l.count() != len(model) {
 				t.Fatalf("%d deadlines, want %d", l.queue.Len(), len(model))
 			}

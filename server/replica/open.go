@@ -260,7 +260,7 @@ func logContains(rec *wal.Recovered, id raft.EntryID) bool {
 
 func (r *Replica) stateOptions(config raft.Configuration) state.Options {
 	return state.Options{
-		Members: membership(config).Members, LeaseChanged: r.Apply.leaseChanged,
+		Members: membership(config).Members, LeaseChanged: r.Apply.leaseChanged, LeaseAudit: r.Apply.auditLease,
 		AuthChanged: r.Apply.cfg.AuthChanged, AuthApplied: r.Apply.authApplied, AuthAudit: r.Apply.cfg.AuthAudit,
 		TokenAssigned: r.Apply.cfg.TokenAssigned, Awaited: r.Apply.awaited, Progress: r.Apply.replay.advance,
 		Store: mvcc.Options{ChunkBytes: r.Apply.cfg.HistoryChunkBytes},

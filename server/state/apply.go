@@ -111,7 +111,7 @@ func (s *State) run(c *Encoded, body Body, awaited bool, r *Result) {
 	case *LeaseGrantRequest:
 		r.Lease, r.Err = s.grant(b)
 	case *LeaseRevokeRequest:
-		r.Err = s.revoke(b, c.Term, s.term)
+		r.Err = s.revoke(b, c.Caller.Name, c.Term, s.term)
 	case *LeaseCheckpointRequest:
 		s.checkpoint(b)
 	case *AlarmRequest:

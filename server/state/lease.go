@@ -46,6 +46,18 @@ type LeaseChange struct {
 	Gone bool
 }
 
+// LeaseEnd describes the expiry or revocation of a lease with keys, for Options.LeaseAudit.
+type LeaseEnd struct {
+	Lease   Lease
+	Expired bool
+	By      string // the user who revoked the lease, or ""
+	// Keys is the number of deleted keys, and FirstKey the lowest of them.
+	Keys     int
+	FirstKey []byte
+	Revision int64  // of the deletions
+	Index    uint64 // of the log entry
+}
+
 // attachment records that a key belongs to a lease. Attachments are sorted by lease and then by key, so an
 // attachment with an empty key serves as the starting point for a search of one lease's keys.
 type attachment struct {
@@ -176,17 +188,22 @@ const revokeBatch = 1024
 
 // drain calls yield for each key of lease id, in order, until yield returns false. yield must detach the key from
 // the lease. drain starts each batch at the lease's first remaining key, so it would repeat a key that stayed
-// attached.
-func (t *leaseTable) drain(id int64, yield func([]byte) bool) {
+// attached. It returns the first key, and the number of keys that it has yielded.
+func (t *leaseTable) drain(id int64, yield func([]byte) bool) (first []byte, n int) {
 	for more := true; more; {
 		keys := t.firstKeys(id, revokeBatch)
 		for _, key := range keys {
+			if n == 0 {
+				first = key
+			}
+			n++
 			if !yield(key) {
-				return
+				return first, n
 			}
 		}
 		more = len(keys) == revokeBatch
 	}
+	return first, n
 }
 
 // attachAll fills in the table's list of each lease's keys, from the lease IDs stored with the keys of a newly
@@ -238,7 +255,7 @@ func (s *State) grant(q *LeaseGrantRequest) (*LeaseGrantRequest, error) {
 // terms: the term in which the command was proposed, and the term of its log entry. If the lease is revoked because
 // it expired, the two terms must be equal: a newer leader restarts the lease's TTL, so an earlier leader's decision
 // no longer holds (etcd #15247).
-func (s *State) revoke(q *LeaseRevokeRequest, proposed, committed uint64) error {
+func (s *State) revoke(q *LeaseRevokeRequest, user string, proposed, committed uint64) error {
 	if q.Expired && proposed != committed {
 		return ErrStaleTerm
 	}
@@ -246,9 +263,13 @@ func (s *State) revoke(q *LeaseRevokeRequest, proposed, committed uint64) error 
 	if !ok {
 		return ErrLeaseNotFound
 	}
-	s.store.DeleteEach(func(yield func([]byte) bool) { s.leases.drain(q.ID, yield) }, &s.leases)
+	end := LeaseEnd{Lease: lease, Expired: q.Expired, By: user, Index: s.applied}
+	end.Revision = s.store.DeleteEach(func(yield func([]byte) bool) { end.FirstKey, end.Keys = s.leases.drain(q.ID, yield) }, &s.leases)
 	s.leases.remove(q.ID)
 	s.leaseChanged(LeaseChange{Lease: lease, Gone: true})
+	if end.Keys > 0 && s.options.LeaseAudit != nil {
+		s.options.LeaseAudit(end)
+	}
 	return nil
 }
 

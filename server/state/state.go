@@ -16,6 +16,9 @@ type Options struct {
 	// LeaseChanged, if set, is called when a lease is granted or revoked, or its recorded remaining TTL changes,
 	// so that the leader can update the lease's deadline.
 	LeaseChanged func(LeaseChange)
+	// LeaseAudit, if set, is called when a lease has ended and its keys are deleted, directly after LeaseChanged. It isn't
+	// called for a lease without keys.
+	LeaseAudit func(LeaseEnd)
 	// AuthChanged, if set, is called when a change to users, roles or permissions is applied, before the next command.
 	AuthChanged func(*auth.View)
 	// AuthApplied, if set, is called directly after AuthChanged, with the change and the table as it was before.

@@ -100,7 +100,7 @@ var leaseMutants = []mutant{
 		{"server/replica/apply_leases.go", "	grace := uint64(a.cfg.ElectionTicks)\n", "	grace := uint64(0)\n"},
 	}, harmless: "Every confirmed keep-alive was requested before a quorum round that preceded the new leader's election, so a full TTL from the election suffices. The grace period, as in etcd, is for clients that are slow to find the new leader."},
 	{id: "66e", name: "a keep-alive succeeds without extending the deadline", edits: []edit{
-		{"server/replica/apply_leases.go", "	a.lessor.extend(id, a.now+a.leaseTicks(lease.TTL))\n", ""},
+		{"server/replica/apply_leases.go", "	a.lessor.renew(id, a.now+a.leaseTicks(lease.TTL))\n", ""},
 	}},
 	{id: "67b", name: "lease deadlines make no allowance for a lagging clock", edits: []edit{
 		{"server/replica/apply_leases.go", "ticksPerSecond() + uint64(a.cfg.LateTicks)\n", "ticksPerSecond()\n"},

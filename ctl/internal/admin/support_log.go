@@ -13,18 +13,22 @@ var keptFields = slices.Sorted(strings.FieldsSeq(`
 	action added-role-name addr address advertise-client-urls advertise-peer-urls alarm allows-data-bytes api-version apply
 	attempts backoff batch-policy before below boot bootstrap-defrag-threshold-megabytes by bytes bytes-left caller cert-file
 	certificate certificate-validity-bound-not-after cipher-suites client-cert-auth cluster cluster-id clusterSize code command
-	compact-revision compactRevision crl-file data-dir dir discovery-endpoints discovery-srv disk dns-names election-timeout
-	endpoints entries entries-from entry error expected-duration file first-entry first-index follower-compact-revision
-	follower-hash follower-peer-id follower-revision found-peers from hash-1 hash-2 heartbeat-interval index
+	compact-revision compactRevision connections crl-file data-dir dir discovery-endpoints discovery-srv disk dns-names
+	election-timeout
+	endpoints entries entries-from entry error expected-duration expired file first-entry first-index first-revision
+	follower-compact-revision
+	follower-hash follower-peer-id follower-revision found-peers from hash-1 hash-2 heartbeat-interval hosts index
 	initial-advertise-peer-urls initial-cluster initial-cluster-state initial-election-tick-advance interval ip-addresses
-	key-file keys last last-entry leader-compact-revision leader-hash leader-id leader-revision lease-ttl left-out left_out level
-	library lines listed listen-client-urls listen-peer-urls local-member-compact-revision local-member-hash local-member-id
+	key-file keys last last-entry last-renewal last-revision leader-compact-revision leader-hash leader-id leader-revision
+	lease-id lease-ttl left-out left_out level library limit
+	lines listed listen-client-urls listen-peer-urls local-member-compact-revision local-member-hash local-member-id
 	local-member-revision log-starts-at logger member-id members method missing mode ms msg name next-update not-after
 	number-of-hashes-checked number-of-peers number-of-peers-checked offset old-data original-cluster-id output peer peer-hash
 	peer-ids peer-url peer-urls peers permission-name places pre-vote problem queue quorum quorum-exist quota-backend-bytes
 	quota-needs-bytes reader reads reason remote remote-addr remote-host remote-peer-compact-revision remote-peer-endpoint
 	remote-peer-hash remote-peer-id remote-peer-revision removed-member-ids replayed request_count request_size
-	requested-revision response response_count response_size response_type restored-voters revision revoked-role-name role-name
+	requested-revision response response_count response_size response_type restored-voters revision revoked revoked-role-name
+	role-name
 	sampling-rate server-name service-instance-id service-name signal since snapshot snapshot-catchup-entries snapshot-count
 	source stack start_time started-from subject term test-disk time_spent timeout times times-left to told-by took traffic
 	trusted-ca-file ts url user user-name v2-deprecation voters wal-dir wal-sync what`))

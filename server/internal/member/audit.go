@@ -26,9 +26,12 @@ type audit struct {
 	alarms       []state.Alarm // as last logged
 	alarmsAt     uint64        // the applied index at that time
 	rates        map[string]*logging.Rate
+	leases       leaseLines
 }
 
-func newAudit(log *slog.Logger) *audit { return &audit{log: log, rates: map[string]*logging.Rate{}} }
+func newAudit(log *slog.Logger) *audit {
+	return &audit{log: log, rates: map[string]*logging.Rate{}, leases: leaseLines{log: log}}
+}
 
 // authChanged implements replica.Config.AuthAudit.
 func (a *audit) authChanged(index uint64, by auth.Caller, change auth.Change) {

@@ -153,6 +153,7 @@ func (m *Member) Halt() {
 		m.log.Warn("waiting for a slow WAL write before exiting; killing the process loses no acknowledged write", "dir", m.logDir())
 	}
 	m.driver.halt()
+	m.audit.leases.close()
 }
 
 // Close closes the WAL cleanly.
