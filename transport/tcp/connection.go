@@ -31,8 +31,13 @@ type connection struct {
 
 	mu           sync.Mutex
 	pings, pongs int64
-	ponged       chan struct{} // closed and replaced at each pong
-	done         chan struct{} // closed when the reader has returned
+	// timed is the number of the ping that was sent at timedAt. One ping is timed at a time, and several are in flight
+	// on a slow link.
+	timed   int64
+	timedAt time.Time
+
+	ponged chan struct{} // closed and replaced at each pong
+	done   chan struct{} // closed when the reader has returned
 }
 
 func (t *Transport) newConnection(s *stream, info peering.Conn) *connection {
@@ -211,10 +216,12 @@ func (c *connection) refuse(why *transport.Refusal) {
 }
 
 func (c *connection) notePing() {
-	c.link.stats.pinged()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pings++
+	if c.pongs >= c.timed {
+		c.timed, c.timedAt = c.pings, time.Now()
+	}
 }
 
 // notePong handles a ping frame from the peer. On an accepted connection it echoes the ping. On a dialed
@@ -225,10 +232,12 @@ func (c *connection) notePong() {
 		c.queue.putControl(pingFrame)
 		return
 	}
-	c.link.stats.ponged()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pongs++
+	if c.pongs == c.timed {
+		c.link.stats.ponged(time.Since(c.timedAt))
+	}
 	close(c.ponged)
 	c.ponged = make(chan struct{})
 }

@@ -63,7 +63,7 @@ func vacant(err error) bool { return refused(err) || peering.Vacant(refusalOf(er
 
 // runAndRedial runs a dialed connection until it closes, and returns the connection that replaces it.
 func (l *link) runAndRedial(c *connection) (*connection, error) {
-	if l.stats.dialed() {
+	if l.stats.dialed(c.Peer.Process()) {
 		// The peer refused the previous dial but accepted this one. The handler remembers that refusal until the next
 		// OnUnreachable or OnConnected. This connection may never trigger OnConnected, so clear the refusal by
 		// reporting a different error.
@@ -85,6 +85,7 @@ func (l *link) runAndRedial(c *connection) (*connection, error) {
 	case refusalOf(err) != nil:
 		return nil, err
 	}
+	l.stats.broke(c.Peer.Process(), err)
 	return l.redial(c)
 }
 

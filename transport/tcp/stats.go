@@ -47,6 +47,15 @@ type PeerStats struct {
 	QueuedFrames, QueuedBytes int
 	// RoundTrip is the round-trip time of the last ping, or 0 before the first echo.
 	RoundTrip time.Duration
+	// NetworkRoundTrip is the shortest round-trip time of the pings of the last seconds, which leaves out most queuing.
+	// It is 0 if too few of those pings were echoed.
+	NetworkRoundTrip time.Duration
+	// Resets counts the dialed connections that broke although the peer's process continued. LastReset and ResetError
+	// describe the last of them. KeepsResetting is true after three resets within the last ten minutes.
+	Resets         uint64
+	LastReset      time.Time
+	ResetError     string
+	KeepsResetting bool
 	// LastError is the reason why the peer can't be dialed. It is "" while a dialed connection is open.
 	LastError string
 	// Refusal is the peer's refusal of the last dial, or nil if the peer didn't refuse.
@@ -80,11 +89,35 @@ type linkStats struct {
 
 	mu     sync.Mutex
 	state  PeerStats
-	pingAt time.Time // when the outstanding ping was sent; zero if there is none
+	echoes [16]echo // the latest, newest first
+	// broken is the last dialed connection that broke, until the next dial succeeds.
+	broken  *breakage
+	resetAt [3]time.Time // the latest resets, newest first
 	// minRoundTrip is the shortest round-trip time since the last successful dial. It estimates the network's
 	// latency without queuing delays at either end.
 	minRoundTrip time.Duration
 }
+
+// echo is the response to a ping.
+type echo struct {
+	at        time.Time
+	roundTrip time.Duration
+}
+
+// breakage is the end of a connection. It was a reset if the next connection reaches the same process.
+type breakage struct {
+	process transport.Process
+	at      time.Time
+	err     error
+}
+
+const (
+	// NetworkRoundTrip needs echoesMin echoes within echoesFor.
+	echoesMin = 3
+	echoesFor = 10 * time.Second
+	// resetsFor is the period of KeepsResetting.
+	resetsFor = 10 * time.Minute
+)
 
 // rerouted records that frames to the peer now use the connection c, which is nil if there is none.
 // The argument reached is true if the peer has just become reachable.
@@ -102,13 +135,27 @@ func (s *linkStats) rerouted(c *connection, reached bool) {
 	s.state.ClaimsLocks = c.Peer.ClaimsLocks
 }
 
-// dialed records a successful dial, and reports whether the previous dial was refused.
-func (s *linkStats) dialed() (wasRefused bool) {
+// broke records that a dialed connection has ended, although this member neither replaced it nor was refused.
+func (s *linkStats) broke(process transport.Process, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.broken = &breakage{process, time.Now(), err}
+}
+
+// dialed records a successful dial of a process, and reports whether the previous dial was refused.
+func (s *linkStats) dialed(process transport.Process) (wasRefused bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if b := s.broken; b != nil && b.process == process {
+		s.state.Resets++
+		s.state.LastReset, s.state.ResetError = b.at, b.err.Error()
+		copy(s.resetAt[1:], s.resetAt[:])
+		s.resetAt[0] = b.at
+	}
+	s.broken = nil
 	wasRefused = s.state.Refusal != nil
 	s.state.LastError, s.state.Refusal, s.state.RoundTrip = "", nil, 0
-	s.pingAt, s.minRoundTrip = time.Time{}, 0
+	s.minRoundTrip = 0
 	return wasRefused
 }
 
@@ -121,24 +168,29 @@ func (s *linkStats) failed(err error) (changed bool) {
 	return changed
 }
 
-func (s *linkStats) pinged() {
+func (s *linkStats) ponged(roundTrip time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.pingAt.IsZero() {
-		s.pingAt = time.Now()
+	s.state.RoundTrip = roundTrip
+	if s.minRoundTrip == 0 || roundTrip < s.minRoundTrip {
+		s.minRoundTrip = roundTrip
 	}
+	copy(s.echoes[1:], s.echoes[:])
+	s.echoes[0] = echo{time.Now(), roundTrip}
 }
 
-func (s *linkStats) ponged() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.pingAt.IsZero() {
-		s.state.RoundTrip = time.Since(s.pingAt)
-		s.pingAt = time.Time{}
-		if s.minRoundTrip == 0 || s.state.RoundTrip < s.minRoundTrip {
-			s.minRoundTrip = s.state.RoundTrip
+// networkRoundTrip returns PeerStats.NetworkRoundTrip. The caller holds mu.
+func (s *linkStats) networkRoundTrip(now time.Time) time.Duration {
+	if now.Sub(s.echoes[echoesMin-1].at) > echoesFor {
+		return 0
+	}
+	shortest := s.echoes[0].roundTrip
+	for _, e := range s.echoes {
+		if now.Sub(e.at) <= echoesFor {
+			shortest = min(shortest, e.roundTrip)
 		}
 	}
+	return shortest
 }
 
 func (s *linkStats) shortestRoundTrip() time.Duration {
@@ -149,7 +201,9 @@ func (s *linkStats) shortestRoundTrip() time.Duration {
 
 func (s *linkStats) row(id raft.NodeID) PeerStats {
 	s.mu.Lock()
-	row := s.state
+	row, now := s.state, time.Now()
+	row.NetworkRoundTrip = s.networkRoundTrip(now)
+	row.KeepsResetting = now.Sub(s.resetAt[len(s.resetAt)-1]) <= resetsFor
 	s.mu.Unlock()
 	row.ID = id
 	row.BytesSent, row.FramesSent = s.sent.Load(), s.framesSent.Load()
