@@ -196,6 +196,7 @@ func TestMetricsDocumentIsComplete(t *testing.T) {
 	later := []string{ // registered once there are peers
 		"etcd_network_active_peers", "etcd_network_peer_sent_bytes_total", "etcd_network_peer_received_bytes_total", "etcd_network_peer_sent_failures_total",
 		"etcd_network_peer_received_failures_total", "etcd_network_peer_round_trip_time_seconds", "holdfast_peer_round_trip_seconds", "holdfast_peer_path",
+		"holdfast_peer_resets_total",
 		"holdfast_certificate_expiry_timestamp_seconds",                                        // with TLS
 		"etcd_server_client_requests_total",                                                    // once there were requests
 		"promhttp_metric_handler_requests_in_flight", "promhttp_metric_handler_requests_total", // and scrapes

@@ -117,7 +117,7 @@ func (s *Server) open() (err error) {
 	s.front = front.New(s.settings, s.log, s.metrics, s.tracer, s.member, addresses)
 	opened = append(opened, s.front.Discard)
 	s.metrics.Observe(s.settings, s.member, s.front.ResponseBytes)
-	s.peers = peerhttp.NewServer(s.settings, s.log, s.member, s.peerClient()) // readmission must dial the listed address
+	s.peers = peerhttp.NewServer(s.settings, s.log, s.member, s.peerClient(), addresses.ServeConnections) // readmission must dial the listed address
 	s.upkeep = upkeep.New(s.settings, s.log, s.member, s.memberClient(), s.stopping)
 	s.memory = memguard.New(s.settings, s.log, s.member, s.memberClient().Capacity)
 	if err := s.member.Connect(s.linkConfig()); err != nil {

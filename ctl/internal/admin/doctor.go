@@ -33,6 +33,10 @@ running. It reads the settings from --config-file, ETCD_* variables and the flag
 and connects with the member's certificates unless --endpoints is given. To measure fsync
 latency, it writes a small temporary file in the WAL directory.
 
+Standard error gets the round trip and the resets of each link between members, and notices
+about a distant leader, a link that keeps resetting, settings that differ between members, and
+a member that is near its connection limit.
+
 The exit code is 1 if there is a problem or a warning. A notice is advice only.`
 
 // finding is what one check has found.
@@ -71,7 +75,7 @@ func newDoctor() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		d := &doctor{flags: &f.ClientFlags, config: set.Config, out: out}
+		d := &doctor{flags: &f.ClientFlags, config: set.Config, out: out, notes: cmd.ErrOrStderr()}
 		d.examine(cmd.Context())
 		return d.finish()
 	})
@@ -111,6 +115,7 @@ type doctor struct {
 	flags  *conn.ClientFlags
 	config server.Config
 	out    *cli.Printer
+	notes  io.Writer // see notes.go
 	found  []finding
 	rows   []memberStatus // of the cluster
 	pages  []metricsPage
@@ -136,6 +141,7 @@ func (d *doctor) examine(ctx context.Context) {
 	d.reportDoubts()
 	d.checkWriteVolume()
 	d.checkRecovery()
+	d.writeNotes()
 }
 
 func (d *doctor) add(level, about, found, do string) {

@@ -39,7 +39,14 @@ func (d *doctor) surveyCluster(ctx context.Context, config clientv3.Config) {
 		defer s.Close()
 	}
 	var err error
-	d.rows, _, err = newSurveyor(d.flags, s, config.TLS).survey(ctx, nil)
+	surveyor := newSurveyor(d.flags, s, config.TLS)
+	surveyor.peerURLs = slices.Sorted(maps.Keys(d.initialPeers()))
+	d.rows, _, err = surveyor.survey(ctx, nil)
+	eachRow(d.rows, func(r *memberStatus) {
+		if r.reported && r.connections.Near() { // the report lacks the hosts
+			surveyor.askConnections(r)
+		}
+	})
 	var refused *conn.LoginError
 	switch err = whyPartial(d.rows, cmp.Or(openErr, err)); {
 	case errors.As(err, &refused):
@@ -127,11 +134,7 @@ func (d *doctor) checkPeerPorts(ctx context.Context, rows []memberStatus) {
 		}
 	}
 	if len(peers) == 0 { // nobody can tell: the settings do
-		for _, listed := range urlsOf(d.config.InitialCluster) {
-			if name, u, found := strings.Cut(listed, "="); found {
-				peers[u] = name
-			}
-		}
+		peers = d.initialPeers()
 	}
 	maps.DeleteFunc(peers, func(_, name string) bool { // closed on purpose, and a restart would lose the data in memory
 		return slices.ContainsFunc(rows, func(r memberStatus) bool { return r.label() == name && r.has(reason.DataDirRemoved) })
@@ -156,6 +159,17 @@ func (d *doctor) checkPeerPorts(ctx context.Context, rows []memberStatus) {
 	if reached == len(peers) && reached > 0 {
 		d.add(levelOK, "peer ports", fmt.Sprintf("all %d are reachable from this machine", reached), "")
 	}
+}
+
+// initialPeers returns the names in --initial-cluster, by peer URL.
+func (d *doctor) initialPeers() map[string]string {
+	peers := map[string]string{}
+	for _, listed := range urlsOf(d.config.InitialCluster) {
+		if name, u, found := strings.Cut(listed, "="); found {
+			peers[u] = name
+		}
+	}
+	return peers
 }
 
 // waitsBeforeListening reports whether the member gives a reason to wait that a network fault can't cause.

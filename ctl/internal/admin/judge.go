@@ -29,6 +29,9 @@ func judge(rows []memberStatus) {
 		default:
 			r.judgeSilent(rows, majority && hasQuorum(rows))
 		}
+		if conflict := timingConflict(rows); conflict != "" && majority && (r.State == "leaderless" || r.State == "stalled") {
+			r.Next = conflict + "; " + timingAdvice + "\n" + r.Next
+		}
 		for _, c := range r.conditions {
 			// A member that is ok may still report a code of a later version.
 			if c.Code.Warning() || r.State == "ok" && c.Code != reason.CatchingUp {
@@ -190,6 +193,8 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 	cause, waits := reason.FirstProblem(r.conditions)
 	waits = waits && errors.Is(r.problem, conn.ErrSilent)
 	switch name := r.label(); {
+	case r.connections.Reached && r.silentWithoutReason():
+		r.set("waiting", reason.Condition{Code: reason.ConnectionLimit, Text: r.connections.String()})
 	case r.member == nil && r.outsider && !waits:
 		r.State, r.Next = "unlisted", "no member advertises this endpoint: correct --endpoints"
 		if someNeverStarted(rows) {

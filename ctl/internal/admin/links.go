@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -21,6 +22,11 @@ type link struct {
 	kind   string   // one of linkKinds
 	via    string   // the label of the relay
 	errors []string // of the dials that fail
+
+	measured  bool          // an end has reported measurements
+	roundTrip time.Duration // the shorter of the ends' figures; 0 if unknown
+	// resets is the measurement of the end with more resets. One fault usually breaks the connections of both ends.
+	resets reason.Measurement
 }
 
 // linksOf returns a link for each pair of rows of which at least one reports the other. If the two
@@ -53,6 +59,7 @@ func (l *link) add(from, to *memberStatus, rows []memberStatus) {
 	if i < 0 {
 		return
 	}
+	l.measure(from, to)
 	reported := from.Links[i]
 	if reported.Error != "" {
 		l.errors = append(l.errors, fmt.Sprintf("%s can't dial %s: %s", from.label(), to.label(), cli.Visible(reported.Error)))

@@ -61,7 +61,11 @@ type memberStatus struct {
 	readErr    error // why a linearizable read failed although the member has a leader
 	denied     error // why the endpoint refused this user
 
-	openPeerURLs []string // from the report
+	// These fields come from the report.
+	openPeerURLs []string
+	settings     map[string]string
+	measurements []reason.Measurement
+	connections  reason.Connections // or from the peer port
 }
 
 // notice is a condition that doesn't make status fail.
@@ -146,6 +150,8 @@ func (r *memberStatus) addReport(report *reason.Report) {
 	}
 	r.reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
 	r.Release, r.openPeerURLs = report.Release, report.OpenPeerURLs
+	r.settings, r.measurements = report.Settings, report.Measurements
+	r.connections = report.Connections
 	r.Certificates, r.LeaderChange, r.Pause = report.Certificates, report.LeaderChange, report.Pause
 	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
 	if r.ID != "" {

@@ -41,12 +41,15 @@ type MemberOverview struct {
 type LinkOverview struct {
 	Name  string `json:"name"`
 	State string `json:"state"` // direct, one-way, down, or "relayed by" and a member
+	// Measurements has the round trip and the resets, or is "" if the members don't report them.
+	Measurements string `json:"measurements"`
+	Resetting    bool   `json:"resetting"`
 }
 
 // Survey queries all members. The connection is kept for later surveys, and closed when ctx ends.
 func (m *Monitor) Survey(ctx context.Context) Overview {
 	rows, err := m.view.collect(ctx)
-	o := Overview{Findings: findingsOf(rows), Events: eventsOf(rows)}
+	o := Overview{Findings: append(findingsOf(rows), notesOf(rows)...), Events: eventsOf(rows)}
 	if err != nil {
 		o.Verdict = err.Error()
 	}
@@ -59,7 +62,7 @@ func (m *Monitor) Survey(ctx context.Context) Overview {
 		}
 	}
 	for _, l := range linksOf(rows) {
-		o.Links = append(o.Links, LinkOverview{l.name(), l.state()})
+		o.Links = append(o.Links, LinkOverview{l.name(), l.state(), l.measurements(), l.resets.KeepsResetting})
 	}
 	for i := range o.Members {
 		r := &o.Members[i]

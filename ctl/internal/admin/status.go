@@ -35,7 +35,8 @@ with "holdfast doctor".
 The links between members are listed if any is one-way, relayed or down. Such a link is a
 warning, and doesn't change the exit code either. Nor do the lines about the last change of
 leader, with its reason, and about members whose processes were paused in the last day.
-Those lines go to standard error; with -o json, they are fields of the members.
+Those lines go to standard error; with -o json, they are fields of the members. A note about
+a member that is near its connection limit goes to standard error too.
 
 The command needs no quorum. If no member can list the others, or login is impossible, the
 table shows only the given endpoints, so pass all of them.
@@ -201,6 +202,9 @@ func printStatus(w, notes io.Writer, rows []memberStatus, color bool) error {
 	if events := eventsOf(rows); len(events) > 0 {
 		fmt.Fprintf(notes, "\n%s\n", strings.Join(events, "\n"))
 	}
+	for _, f := range connectionNotes(rows) {
+		fmt.Fprintf(notes, "\n%s: %s\n  → %s\n", f.Headline, f.Cause, f.Next)
+	}
 	var text strings.Builder
 	for _, f := range findingsOf(rows) {
 		if color && f.Problem {
@@ -265,6 +269,8 @@ func (p *sharedProblem) headline() string {
 	switch {
 	case errors.As(p.problem, &conn.AnswerError{}):
 		return who + " can't be queried"
+	case p.Reason == reason.ConnectionLimit:
+		return "new clients wait at " + who
 	case p.State == "alarm":
 		return "alarm at " + who
 	case len(p.labels) > 1:

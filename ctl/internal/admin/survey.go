@@ -19,10 +19,12 @@ type surveyor struct {
 	flags   *conn.ClientFlags
 	session *conn.Session // nil if connecting or logging in has failed: only public routes are used
 	secure  *tls.Config
+	// peerURLs may be those of the members that no endpoint lists.
+	peerURLs []string
 }
 
 func newSurveyor(f *conn.ClientFlags, s *conn.Session, secure *tls.Config) surveyor {
-	return surveyor{f, s, secure}
+	return surveyor{flags: f, session: s, secure: secure}
 }
 
 // survey asks each given endpoint, then the other members that the endpoints list. known is an
@@ -45,6 +47,11 @@ func (s surveyor) survey(ctx context.Context, known []*pb.Member) (rows []member
 	if reference.lists != nil {
 		rows = s.askMembers(ctx, reference, rows)
 	}
+	eachRow(rows, func(r *memberStatus) {
+		if r.silentWithoutReason() {
+			s.askConnections(r)
+		}
+	})
 	s.checkReads(ctx, rows)
 	judge(rows)
 	return rows, reference.lists, err

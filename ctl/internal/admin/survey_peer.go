@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"strconv"
@@ -10,6 +12,9 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 )
 
 // peekTimeout bounds a request to a peer URL, which clients often can't reach.
@@ -29,6 +34,34 @@ func hasOtherData(m *pb.Member, cluster string, secure *tls.Config) bool {
 		id, err := strconv.ParseUint(answer.Header.Get("X-Etcd-Cluster-Id"), 16, 64)
 		return err == nil && cluster != "" && hexID(id) != cluster
 	})
+}
+
+// silentWithoutReason reports whether the endpoint accepts connections, and says nothing.
+func (r *memberStatus) silentWithoutReason() bool {
+	return errors.Is(r.problem, conn.ErrSilent) && len(r.conditions) == 0
+}
+
+// askConnections asks a member's peer port for the member's client connections. At its connection limit, a member
+// responds nowhere else.
+func (s surveyor) askConnections(r *memberStatus) {
+	urls := s.peerURLs
+	if r.member != nil {
+		urls = r.member.PeerURLs
+	}
+	describesRow := func(answer *http.Response) bool {
+		var c reason.Connections
+		err := json.NewDecoder(io.LimitReader(answer.Body, 64<<10)).Decode(&c)
+		if err != nil || advertisedAs(&pb.Member{ClientURLs: c.ClientURLs}, r.Endpoint) == "" {
+			return false
+		}
+		r.connections = c
+		return true
+	}
+	for _, u := range urls { // each URL gets its own timeout
+		if peek(&pb.Member{PeerURLs: []string{u}}, s.secure, reason.ConnectionsPath, describesRow) {
+			return
+		}
+	}
 }
 
 // peek gets a page from a member's peer URLs, until one answer is as asked. Members that want peers' certificates there

@@ -58,6 +58,8 @@ var ByCode = map[reason.Code]string{
 	reason.DataDirRemoved: "if a quorum of the others is healthy: restart the member, and it rejoins" +
 		"\notherwise keep it running, and save its memory with holdfast backup DIR. Then " + RestoreAll("FILE"),
 
+	reason.ConnectionLimit: reason.ConnectionsAdvice,
+
 	reason.Repairing:      startOrRecover,
 	reason.Rejoining:      startOrRecover,
 	reason.StateDiverged:  "test that machine's memory, or move the member to another machine: holdfast member replace",

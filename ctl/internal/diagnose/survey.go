@@ -65,6 +65,7 @@ func (c Cluster) Top(ctx context.Context, q *diagnosis.TopRequest) (*Activity, e
 	}
 	a.Seconds = q.Interval.Seconds()
 	slices.Sort(a.Members)
+	slices.Sort(a.Notices)
 	a.RankClients(q)
 	a.Keys, a.Slow, a.Failed = busiest(a.Keys, q.Limit), latest(a.Slow, q.Limit), latest(a.Failed, q.Limit)
 	return a, nil
@@ -99,6 +100,7 @@ func (s *survey) ask(ctx context.Context, endpoint string, v *visit) error {
 		a := &s.activity
 		a.Members, a.Clients, a.MoreClients = append(a.Members, s.listed[v.member]), append(a.Clients, top.Clients...), max(a.MoreClients, top.MoreClients)
 		a.Keys, a.Slow, a.Failed = append(a.Keys, top.Keys...), append(a.Slow, top.Slow...), append(a.Failed, top.Failed...)
+		a.Notices = append(a.Notices, top.Notices...)
 	})
 }
 

@@ -26,6 +26,9 @@ func topText(a *Activity, q *diagnosis.TopRequest, width int) string {
 	for _, m := range a.Missing {
 		fmt.Fprintf(&page, "the clients of %s are missing: %s\n", visible(m.Member), visible(m.Error))
 	}
+	for _, notice := range a.Notices {
+		fmt.Fprintln(&page, visible(notice))
+	}
 	clients := a.Clients[:min(len(a.Clients), q.Limit)]
 	writeClients(&page, clients, q.Totals)
 	if more := a.MoreClients + len(a.Clients) - len(clients); more > 0 {

@@ -29,7 +29,7 @@ type Diagnosis struct {
 }
 
 // ErrSilent means that an endpoint accepts connections but doesn't respond.
-var ErrSilent = errors.New("the member is waiting for its peers, or is hung")
+var ErrSilent = errors.New("the member is waiting for its peers, is hung, or has reached its connection limit")
 
 // NoAnswer returns the best explanation available when Try has timed out.
 func (d *Diagnosis) NoAnswer() error {

@@ -39,6 +39,28 @@ type Report struct {
 	Pause        *Pause        `json:"pause,omitempty"`
 	// Release is a number such as 0.7.0. It is empty in the reports of release 0.6 and older.
 	Release string `json:"release,omitempty"`
+
+	// The reports of release 0.7 and older lack the following fields. Their content is no Condition, because those
+	// releases' doctor fails for an unknown code.
+
+	Connections Connections `json:"connections,omitzero"`
+	// Settings has the values of the flags that members should agree on, by the flags' names.
+	Settings     map[string]string `json:"settings,omitempty"`
+	Measurements []Measurement     `json:"link_measurements,omitempty"`
+}
+
+// Measurement describes the connections that a member has dialed to one peer.
+type Measurement struct {
+	Peer string `json:"peer_id"`
+	// RoundTripSeconds is the shortest round trip of the last seconds, or 0 if it is unknown.
+	RoundTripSeconds float64 `json:"round_trip_seconds,omitempty"`
+	// Resets counts the connections that broke although both processes continued, since the member started.
+	Resets uint64 `json:"resets,omitempty"`
+	// ResetAgeSeconds and ResetError describe the last reset.
+	ResetAgeSeconds float64 `json:"last_reset_age_seconds,omitempty"`
+	ResetError      string  `json:"last_reset_error,omitempty"`
+	// KeepsResetting is true after three resets within the last ten minutes.
+	KeepsResetting bool `json:"keeps_resetting,omitempty"`
 }
 
 // Certificate is the earliest expiry among the certificates that a member uses from one file.

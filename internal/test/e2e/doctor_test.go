@@ -48,7 +48,8 @@ func TestDoctorAndSupport(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	text := string(must(exec.CommandContext(patient(t), "tar", "xzOf", file).Output())(t))
-	for _, want := range []string{"problem  member", `"request content":"left out"`, `"range-end":"left out"`, "request failed", "holdfast_build_info", "initial-cluster:", "0000000000000001.wal"} {
+	for _, want := range []string{"problem  member", `"request content":"left out"`, `"range-end":"left out"`, "request failed",
+		`"last-renewal":"`, `"keys":1,"key":"left out"`, "n1 – n2: round trip", "holdfast_build_info", "initial-cluster:", "0000000000000001.wal"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the file lacks %q", want)
 		}
@@ -103,6 +104,7 @@ func sendMarkedRequests(t *testing.T, c *clientv3.Client, key, value string) {
 	must(elections.Leader(ctx, &v3electionpb.LeaderRequest{Name: name}))(t)
 	must(must(elections.Observe(ctx, &v3electionpb.LeaderRequest{Name: name}))(t).Recv())(t)
 	must(elections.Resign(ctx, &v3electionpb.ResignRequest{Leader: leader}))(t)
+	must(c.Revoke(ctx, lease))(t)
 	must(c.UserAdd(ctx, "user", value))(t)
 	must(c.RoleAdd(ctx, "role"))(t)
 	must(c.RoleGrantPermission(ctx, "role", key, key+"z", clientv3.PermissionType(clientv3.PermRead)))(t)

@@ -126,7 +126,7 @@ var rules = map[string]rule{
 		"records reported events, and reads the member through one interface"},
 	"server/internal/peerhttp": {[]string{"mvcc", "raft", "server/api", "server/internal/etcdhttp", "server/internal/logging", "server/internal/settings",
 		"server/replica", "server/state", "snapshot", "transport", "transport/tcp", "wal", "internal/base/portmux", "internal/member/peering",
-		"internal/member/recovery", etcdAPI},
+		"internal/member/reason", "internal/member/recovery", etcdAPI},
 		"implements HTTP requests between peers, and accesses the member through an interface"},
 	"server/internal/profiling": {[]string{"github.com/google/pprof/profile"},
 		"serves profiles; the caller controls access"},

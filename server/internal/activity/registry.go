@@ -27,6 +27,8 @@ var ErrObservers = errors.New("holdfast: too many calls of top are in progress a
 // Invariant: each counted request is in exactly one of the accounts open, closed and others.
 type Registry struct {
 	Slow, Failed Recent
+	// Notices, if set, returns diagnosis.Top.Notices. It must be set before the first call of Top.
+	Notices func() []string
 
 	observers atomic.Pointer[[]*observer] // replaced under mu
 
@@ -140,6 +142,9 @@ func (r *Registry) Top(ctx context.Context, q *diagnosis.TopRequest, revision fu
 	}
 	top.RankClients(q)
 	top.Keys, top.Slow, top.Failed = o.keys.busiest(q.Limit, perSecond), r.Slow.list(q.Limit), r.Failed.list(q.Limit)
+	if r.Notices != nil {
+		top.Notices = r.Notices()
+	}
 	return top, nil
 }
 

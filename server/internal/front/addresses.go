@@ -31,6 +31,8 @@ type Addresses struct {
 	monitored []net.Listener
 
 	name         string
+	clientURLs   []string          // advertised
+	shared       map[string]string // see settings.Settings.Shared
 	setAside     setAsideMeter
 	certificates *certwatch.Watcher
 	member       atomic.Pointer[Member] // nil until the member is open
@@ -44,6 +46,10 @@ type Addresses struct {
 // Bind binds the addresses and starts serving probes. The caller must call Close.
 func Bind(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, certificates TLS) (a *Addresses, err error) {
 	a = &Addresses{log: log, counts: counts, name: set.Name, certificates: certificates.Watcher, splitter: newSplitter(counts, certificates.Client, log, set)}
+	a.shared = set.Shared()
+	for _, u := range set.AdvertiseClient {
+		a.clientURLs = append(a.clientURLs, u.String())
+	}
 	a.Say("starting: the member reads its data")
 	a.setAside.list = func() ([]setaside.Copy, error) { return setaside.List(set.DataDir, set.WALDir) }
 	counts.ObserveReport(a.report)

@@ -25,15 +25,17 @@ type connectionLimit struct {
 	slots       chan struct{} // one token per connection; nil if there is no limit
 	stall       time.Duration // timeout of each write
 	disconnects logging.Disconnects
+	census      census
 }
 
 // newConnectionLimit returns a limit that leaves descriptorsReserved of the process's descriptors free. If descriptors
 // is 0 (unknown), there is no limit.
 func newConnectionLimit(descriptors uint64, stall time.Duration, log *slog.Logger) *connectionLimit {
-	r := &connectionLimit{stall: stall, disconnects: logging.Disconnects{Log: log}}
+	r := &connectionLimit{stall: stall, disconnects: logging.Disconnects{Log: log}, census: census{log: log, hosts: map[string]int{}}}
 	if descriptors > descriptorsReserved {
 		r.slots = make(chan struct{}, min(descriptors-descriptorsReserved, 1<<20))
 	}
+	r.census.limit = cap(r.slots)
 	return r
 }
 
@@ -51,22 +53,39 @@ type limitedListener struct {
 
 // Accept implements net.Listener.
 func (l *limitedListener) Accept() (net.Conn, error) {
-	if l.limit.slots != nil {
-		select {
-		case l.limit.slots <- struct{}{}:
-		case <-l.done:
-			return nil, net.ErrClosed
-		}
+	if err := l.awaitSlot(); err != nil {
+		return nil, err
 	}
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		l.limit.release()
 		return nil, err
 	}
-	c := &clientConn{Conn: socket.New(conn), limit: l.limit}
+	c := &clientConn{Conn: socket.New(conn), limit: l.limit, host: remoteHost(conn.RemoteAddr())}
+	l.limit.census.opened(c.host)
 	c.local = budget.Addr{Addr: conn.LocalAddr(), Conn: &c.memory}
 	c.memory.Remote = conn.RemoteAddr()
 	return c, nil
+}
+
+// awaitSlot takes a slot for the next connection. It fails if the listener is closed first.
+func (l *limitedListener) awaitSlot() error {
+	if l.limit.slots == nil {
+		return nil
+	}
+	select {
+	case l.limit.slots <- struct{}{}:
+		return nil
+	default:
+	}
+	l.limit.census.beginWaiting()
+	defer l.limit.census.endWaiting()
+	select {
+	case l.limit.slots <- struct{}{}:
+		return nil
+	case <-l.done:
+		return net.ErrClosed
+	}
 }
 
 // Close implements net.Listener.
@@ -85,6 +104,7 @@ func (r *connectionLimit) release() {
 type clientConn struct {
 	net.Conn
 	limit       *connectionLimit
+	host        string      // see remoteHost
 	served      atomic.Bool // the handshake, which has its own deadline, is complete
 	httpOnly    bool        // the listener doesn't serve gRPC; set before the connection is served
 	released    atomic.Bool
@@ -162,6 +182,7 @@ func (c *clientConn) CloseWrite() error { return socket.CloseWrite(c.Conn) }
 // Close implements net.Conn.
 func (c *clientConn) Close() error {
 	if c.released.CompareAndSwap(false, true) {
+		c.limit.census.closed(c.host)
 		c.limit.release()
 	}
 	if timer := c.stalls.Load(); timer != nil {

@@ -70,6 +70,7 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 		set: set, log: log, metrics: counts, tracer: tracer, member: member, addresses: addresses, activity: member.Activity(),
 		responses: api.NewResponses(int64(set.ResponseMemoryBytes), set.Limits.ResponseBytes, cmp.Or(set.Seams.ResponseTimeout, set.RequestTimeout())),
 	}
+	f.activity.Notices = addresses.topNotices
 	f.readiness.ready = f.newHealthHandler().ready
 	svc := api.NewService(member)
 	f.service, f.guard = svc, api.NewGuard(member)

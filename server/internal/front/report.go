@@ -39,7 +39,29 @@ func (a *Addresses) report() (report reason.Report) {
 		})
 	}
 	a.certificates.Report(&report)
+	report.Settings = a.shared
+	report.Connections = a.splitter.limit.census.totals()
 	return report
+}
+
+// ServeConnections handles reason.ConnectionsPath. The response has the addresses of clients, so only the peer port
+// may serve it.
+func (a *Addresses) ServeConnections(w http.ResponseWriter, r *http.Request) {
+	if !etcdhttp.AllowGet(w, r) {
+		return
+	}
+	connections := a.splitter.limit.census.withHosts()
+	connections.ClientURLs = a.clientURLs
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(connections) // fails only if the client has disconnected
+}
+
+// topNotices returns a line for top if the member is near its connection limit.
+func (a *Addresses) topNotices() []string {
+	if census := &a.splitter.limit.census; census.totals().Near() {
+		return []string{a.name + ": " + census.withHosts().String()}
+	}
+	return nil
 }
 
 var notServing = reason.Condition{Code: reason.CatchingUp, Text: "catching up before serving clients"}

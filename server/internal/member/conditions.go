@@ -43,8 +43,20 @@ func (m *Member) Report() reason.Report {
 			UnlistedURL: unlistedURL(&st.Raft, l),
 			Peer:        optionalID(uint64(l.ID)), Path: l.Path.String(), Via: optionalID(uint64(l.Via)), Error: l.LastError,
 		})
+		report.Measurements = append(report.Measurements, measurementOf(&l))
 	}
 	return report
+}
+
+func measurementOf(l *tcp.PeerStats) reason.Measurement {
+	m := reason.Measurement{Peer: optionalID(uint64(l.ID)), Resets: l.Resets, ResetError: l.ResetError, KeepsResetting: l.KeepsResetting}
+	if l.Connected {
+		m.RoundTripSeconds = l.NetworkRoundTrip.Seconds()
+	}
+	if l.Resets > 0 {
+		m.ResetAgeSeconds = time.Since(l.LastReset).Seconds()
+	}
+	return m
 }
 
 // unlistedURL returns the URL at which a connected peer was dialed, or "" if the Raft configuration lists that URL

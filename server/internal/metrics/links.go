@@ -28,12 +28,13 @@ var (
 	peerDropped   = peerDesc("etcd_network_peer_sent_failures_total", "The total number of dropped messages to peers.", "To")
 	peerMalformed = peerDesc("etcd_network_peer_received_failures_total", "The total number of receive failures from peers.", "From")
 	peerTrip      = peerDesc("holdfast_peer_round_trip_seconds", "Round-trip time of the last ping to a peer.", "To")
+	peerResets    = peerDesc("holdfast_peer_resets_total", "Connections to a peer that broke although the peer's process continued.", "To")
 	peerPath      = peerDesc("holdfast_peer_path", "1 for the current path to a peer: direct, outbound, inbound, relayed or down.", "To", "path")
 )
 
 // Describe implements prometheus.Collector.
 func (linkCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{peerKnown, peerActive, peerSent, peerReceived, peerDropped, peerMalformed, peerTrip, peerPath} {
+	for _, d := range []*prometheus.Desc{peerKnown, peerActive, peerSent, peerReceived, peerDropped, peerMalformed, peerTrip, peerResets, peerPath} {
 		ch <- d
 	}
 }
@@ -56,6 +57,7 @@ func (c linkCollector) Collect(ch chan<- prometheus.Metric) {
 		counter(peerDropped, p.FramesDropped, id)
 		counter(peerMalformed, 0, id) // a malformed frame ends its connection, which is counted there
 		gauge(peerTrip, p.RoundTrip.Seconds(), id)
+		counter(peerResets, p.Resets, id)
 		gauge(peerPath, 1, id, p.Path.String())
 	}
 }

@@ -10,6 +10,8 @@ var (
 	conditionDesc = prometheus.NewDesc("holdfast_condition", "Whether the condition or alarm with this reason code is active. 1 if so, 0 otherwise.", []string{"code"}, nil)
 	lineageDesc   = prometheus.NewDesc("holdfast_lineage_info", "Always 1. The label is the member's lineage ID, empty until the member has one.", []string{"lineage"}, nil)
 	setAsideDesc  = prometheus.NewDesc("holdfast_set_aside_bytes", "Size in bytes of the set-aside data, which is kept until an operator deletes it.", nil, nil)
+	clientsDesc   = prometheus.NewDesc("holdfast_client_connections", "Open client connections.", nil, nil)
+	limitDesc     = prometheus.NewDesc("holdfast_client_connections_limit", "The number of client connections at which new clients wait. 0 means no limit.", nil, nil)
 	expiryDesc    = prometheus.NewDesc("holdfast_certificate_expiry_timestamp_seconds",
 		"Unix time of the earliest expiry among the certificates in use from the file that this flag names.", []string{"flag"}, nil)
 )
@@ -27,6 +29,8 @@ func (reportCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- conditionDesc
 	out <- lineageDesc
 	out <- setAsideDesc
+	out <- clientsDesc
+	out <- limitDesc
 	out <- expiryDesc
 }
 
@@ -45,6 +49,8 @@ func (c reportCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	out <- prometheus.MustNewConstMetric(lineageDesc, prometheus.GaugeValue, 1, report.Lineage)
 	out <- prometheus.MustNewConstMetric(setAsideDesc, prometheus.GaugeValue, float64(report.SetAsideBytes))
+	out <- prometheus.MustNewConstMetric(clientsDesc, prometheus.GaugeValue, float64(report.Connections.Open))
+	out <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(report.Connections.Limit))
 	for _, c := range report.Certificates {
 		out <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), c.Flag)
 	}

@@ -7,6 +7,8 @@
 //	GET /members/hashkv   the hash of a member's data at a revision
 //	GET /members/states   a member's state hashes at recent indexes
 //	GET /members/memory   how much data a member's memory allows
+//	GET /members/connections
+//	                      a member's client connections; used by status and doctor
 //	GET /version
 //
 // WAL repair (entries.go, snapshot.go) and rejoin (readmit.go) also use this package. Raft traffic

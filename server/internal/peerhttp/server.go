@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
@@ -53,8 +54,8 @@ type Viewer interface {
 	View(ctx context.Context, linearizable bool) (*state.View, error)
 }
 
-// NewServer returns a server that handles the connections passed to ServeConn.
-func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *Client) *Server {
+// NewServer returns a server that handles the connections passed to ServeConn. clients handles reason.ConnectionsPath.
+func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *Client, clients http.HandlerFunc) *Server {
 	h := &handler{set: set, member: member, peers: peers, log: log}
 	p := &Server{conns: portmux.NewHandoff(), reads: ReadLog{Log: log}}
 	mux := http.NewServeMux()
@@ -65,6 +66,7 @@ func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *C
 	}
 	mux.HandleFunc(statesPath, h.serveStates)
 	mux.HandleFunc(memoryPath, h.serveMemory)
+	mux.HandleFunc(reason.ConnectionsPath, clients)
 	mux.HandleFunc("/version", etcdhttp.Version)
 	mux.HandleFunc(hashKVPath, h.serveHashKV)
 	p.server = &http.Server{

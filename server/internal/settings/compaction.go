@@ -14,6 +14,17 @@ type Compaction struct {
 	Period    time.Duration
 }
 
+// String returns "off", a period, or a number of revisions.
+func (c Compaction) String() string {
+	switch {
+	case c.Revisions > 0:
+		return fmt.Sprint(c.Revisions, " revisions")
+	case c.Period > 0:
+		return c.Period.String()
+	}
+	return "off"
+}
+
 // parseCompaction reads --auto-compaction-mode and -retention. A retention
 // without a unit counts hours, or revisions.
 func (s *Settings) parseCompaction() error {

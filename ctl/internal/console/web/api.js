@@ -21,7 +21,7 @@
  * @typedef {{endpoint: string, name?: string, id?: string, role: string, state: string, term?: number, revision?: number,
  *   db_bytes?: number, quota?: number, lag?: number, release?: string, responds: boolean}} Member
  * @typedef {{problem: boolean, headline: string, cause: string, next: string}} Finding
- * @typedef {{name: string, state: string}} Link
+ * @typedef {{name: string, state: string, measurements: string, resetting: boolean}} Link
  * @typedef {{members: Member[] | null, links: Link[] | null, findings: Finding[] | null, alarms: string[] | null,
  *   events: string[] | null, verdict: string}} Overview
  * @typedef {{key: string, key_truncated?: boolean, is_prefix?: boolean}} ReportedKey
@@ -35,7 +35,8 @@
  * @typedef {ReportedKey & {member: string, client: Identity, method: string, error?: string, count: number} &
  *   Record<`${"age" | "queue" | "quorum" | "disk" | "apply" | "response" | "reader"}_ns`, number>} LoggedRequest
  * @typedef {{interval_seconds: number, members: string[], unavailable: {member: string, error: string}[], clients: Client[],
- *   more_clients: number, estimated_keys: BusyKey[], slow: LoggedRequest[], failed: LoggedRequest[]}} Activity
+ *   more_clients: number, estimated_keys: BusyKey[], slow: LoggedRequest[], failed: LoggedRequest[],
+ *   notices?: string[]}} Activity
  * @typedef {{keys: number, versions: number, live_bytes: number, history_bytes: number}} Size
  * @typedef {ReportedKey & Size} UsageRow
  * @typedef {{member: string, has_leader: boolean, revision: number, children: UsageRow[], other_children: number, others: Size,

@@ -52,6 +52,7 @@ const task = new Task(async signal => {
   update(list,
     h("p", {class: "hint"}, `Observed at ${top.members.join(", ")} for ${top.interval_seconds} s, at ${new Date().toLocaleTimeString()}. ~ marks estimates.`),
     ...top.unavailable.map(m => banner("warn", `The clients of ${m.member} are unavailable: ${m.error}`)),
+    ...(top.notices ?? []).map(notice => banner("warn", notice)),
     top.more_clients > 0 && banner("warn", `Partial: the table omits ${plural(top.more_clients, "less active client")}. Group by user or host.`),
     clients.view(top.clients), keys.view(top.estimated_keys), slow.view(top.slow), failed.view(top.failed));
 }, failure => {

@@ -15,7 +15,7 @@ const task = new Task(async signal => {
   const leader = members.filter(m => m.role === "leader").sort((a, b) => (b.term ?? 0) - (a.term ?? 0))[0];
   const responding = members.filter(m => m.responds).length;
   const fullest = members.filter(m => m.db_bytes).sort((a, b) => usage(b) - usage(a))[0];
-  const attention = findings.some(finding => finding.problem) ? "a member" : links.some(link => link.state !== "direct") ? "a link" : "";
+  const attention = findings.some(finding => finding.problem) ? "a member" : links.some(link => link.state !== "direct" || link.resetting) ? "a link" : "";
   update(view,
     h("div", {id: "health", role: "status"}, overview.verdict ? banner("bad", h("b", {}, "Unhealthy: "), overview.verdict)
       : banner(attention ? "warn" : "good", h("b", {}, attention ? `The cluster serves clients, but ${attention} needs attention.` : "The cluster is healthy."))),
@@ -51,7 +51,8 @@ function findingView(finding) {
 /** @param {import("./api.js").Link} link */
 function linkView(link) {
   const tone = link.state === "direct" ? "good" : link.state === "down" ? "bad" : "warn";
-  return h("span", {}, link.name, " ", h("b", {class: tone}, link.state));
+  return h("span", {}, link.name, " ", h("b", {class: tone}, link.state),
+    link.measurements && h("span", {class: "hint"}, link.measurements));
 }
 
 /** @param {Member} m */

@@ -1,0 +1,54 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+// A note is advice that a healthy cluster can have too. Scripts read the commands' standard output and exit codes, so a
+// note changes neither: it goes to standard error, and to the console.
+
+// notesOf returns all notes about a cluster.
+func notesOf(rows []memberStatus) []Finding {
+	return slices.Concat(connectionNotes(rows), settingsNotes(rows), linkNotes(rows))
+}
+
+func linkNotes(rows []memberStatus) []Finding {
+	links := linksOf(rows)
+	return slices.Concat(resetNotes(links), distantLeaderNotes(rows, links))
+}
+
+// connectionNotes returns a note for each member that responds, but is near its connection limit.
+func connectionNotes(rows []memberStatus) (notes []Finding) {
+	for _, r := range rows {
+		if !r.connections.Near() || r.Reason == reason.ConnectionLimit {
+			continue
+		}
+		next := reason.ConnectionsAdvice
+		if len(r.connections.Hosts) == 0 {
+			next += "; holdfast top and the member's log name the hosts"
+		}
+		notes = append(notes, Finding{Headline: r.label() + " is near its connection limit", Cause: cli.Visible(r.connections.String()), Next: next})
+	}
+	return notes
+}
+
+// writeNotes prints the measurements of each link, and the notes. With -o json, a cluster without notes prints nothing.
+func (d *doctor) writeNotes() {
+	for _, l := range linksOf(d.rows) {
+		if text := l.measurements(); text != "" && !d.out.JSON {
+			writeFinding(d.notes, finding{Level: "info", About: "link", Found: l.name() + ": " + text})
+		}
+	}
+	d.writeNotesAbout("connections", connectionNotes(d.rows))
+	d.writeNotesAbout("settings", settingsNotes(d.rows))
+	d.writeNotesAbout("links", linkNotes(d.rows))
+}
+
+func (d *doctor) writeNotesAbout(about string, notes []Finding) {
+	for _, f := range notes {
+		writeFinding(d.notes, finding{Level: levelNotice, About: about, Found: f.Headline + ": " + f.Cause, Do: f.Next})
+	}
+}
