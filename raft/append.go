@@ -119,6 +119,7 @@ func (n *Node) onHeartbeat(m *Message) {
 	if !n.heardLeader(m) {
 		return
 	}
+	n.othersHaveRoom = m.Reject
 	n.advanceCommit(m.Commit)
 	n.sendInTerm(Message{Type: HeartbeatReply, To: m.From, Round: m.Round, Reject: n.noRoom})
 }

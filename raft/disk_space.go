@@ -7,7 +7,8 @@ import "slices"
 // A member whose disk is nearly full keeps voting and appending entries for as long as it can. It
 // reports the condition to the leader by setting Reject in each HeartbeatReply. The leader can then
 // transfer leadership to a member with free space, and can tell when no quorum is able to store
-// more entries. Releases without this feature neither set nor read the flag.
+// more entries. In return, the leader sets Reject in each Heartbeat to such a member while the
+// other members form a quorum that has space. Releases without a feature neither set nor read its flag.
 
 // SetNoRoom sets whether this member's disk is nearly full.
 func (n *Node) SetNoRoom(noRoom bool) { n.noRoom = noRoom }
@@ -23,6 +24,15 @@ func (n *Node) ShortOfRoom() bool {
 // OthersSuffice reports whether this member is the leader and its reachable peers with free space
 // form a quorum without it. Entries can then be committed without the leader's disk.
 func (n *Node) OthersSuffice() bool { return n.quorumHasRoom(false, (*progress).replied) }
+
+// OthersHaveRoom reports whether this member is a follower whose disk is nearly full, and the leader's last heartbeat said
+// that a quorum has space. Entries can then be committed without this member's disk.
+func (n *Node) OthersHaveRoom() bool { return n.role == Follower && n.leader != 0 && n.othersHaveRoom }
+
+// hasRoomWithout reports whether the follower p has a nearly full disk, and other members form a quorum that has space.
+func (n *Node) hasRoomWithout(p *progress) bool {
+	return p.noRoom && n.quorumHasRoom(!n.noRoom, (*progress).replied)
+}
 
 // quorumHasRoom reports whether the members with free disk space form a quorum. This member is included if
 // `own` is true. A peer p is included if it is active (see progress.active), has free space, and satisfies

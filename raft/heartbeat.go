@@ -22,7 +22,7 @@ func (n *Node) broadcastHeartbeat() {
 func (n *Node) sendHeartbeat(p *progress) {
 	commit := min(p.match, n.log.commit)
 	p.sentRound = n.leaderState.round
-	n.send(Message{Type: Heartbeat, To: p.id, Commit: commit, Round: p.sentRound, Match: n.writer.persisted})
+	n.send(Message{Type: Heartbeat, To: p.id, Commit: commit, Round: p.sentRound, Match: n.writer.persisted, Reject: n.hasRoomWithout(p)})
 	if p.departing && p.departRound == 0 && commit >= p.departAt {
 		p.departRound = p.sentRound
 	}

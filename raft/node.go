@@ -50,6 +50,7 @@ type Node struct {
 	electionTimeout int // a non-leader campaigns when electionElapsed reaches this value
 	slow            slowVotes
 	stall           stall
+	othersHaveRoom  bool // the flag in the last Heartbeat (see Node.OthersHaveRoom)
 
 	// ids generates the random IDs of leaders ([Stamp]) and of the cluster's history ([Lineage]). If
 	// Config.Nonce is set, ids is a separate source from Config.Rand, so that generating these IDs does not

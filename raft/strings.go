@@ -73,7 +73,7 @@ func (m *Message) describe(b *strings.Builder) {
 			fmt.Fprintf(b, " commit=%d", m.Commit)
 		}
 	case Heartbeat:
-		fmt.Fprintf(b, " round=%d commit=%d", m.Round, m.Commit)
+		fmt.Fprintf(b, " round=%d commit=%d%s", m.Round, m.Commit, verdict(m.Reject, "", " others have room"))
 	case HeartbeatReply:
 		fmt.Fprintf(b, " round=%d%s", m.Round, verdict(m.Reject, "", " no room"))
 	case InstallSnapshot:

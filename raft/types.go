@@ -217,7 +217,7 @@ type Message struct {
 	Commit Index
 
 	// Reject is true in a response that refuses the request. In a HeartbeatReply, it means instead
-	// that the sender's disk is nearly full.
+	// that the sender's disk is nearly full. In a Heartbeat to such a member, it means that a quorum has space.
 	Reject bool
 	// Match, in an AppendEntriesReply, is the index up to which the follower's log is durable and matches the
 	// leader's. In a message from the leader, Match is the leader's own last durable index. Followers record

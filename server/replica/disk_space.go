@@ -31,25 +31,38 @@ func (c *Core) spaceEvent(ev Event, out *Output) {
 
 // refusesForRoom reports whether the encoded command body must be rejected because disks are full. While a quorum has
 // space, commands are normally accepted: a leader without space transfers leadership (hand_over.go), and a follower
-// forwards them as long as it can append to its WAL. Once no quorum has space, what remains in the preallocated WAL
+// forwards them, even if it must apply them from memory. Once no quorum has space, what remains in the preallocated WAL
 // segments is saved for the commands that allowedOnFullDisk accepts (docs/reference/disk-faults.md).
 func (c *Core) refusesForRoom(body []byte) bool {
 	return c.shortOfRoom() && !c.allowedOnFullDisk(body)
 }
 
 // shortOfRoom reports whether the cluster appears to be out of disk space. A leader knows which
-// members' disks are full. A follower knows only about its own disk, and whether the leader has
-// recently refused a command.
+// members' disks are full. A follower knows only about its own disk, and what the leader has
+// recently reported or refused.
 func (c *Core) shortOfRoom() bool {
 	switch {
 	case c.node.Role() == raft.Leader:
 		// handOver.shortOfRoom is updated only once per tick, so ask Raft directly if the local disk is full.
 		return c.handOver.shortOfRoom || c.log.low && c.node.ShortOfRoom()
-	case c.log.stuck:
-		return true // this follower can't append, so it would never learn the command's outcome
+	case c.log.stuck && !c.FullBesideQuorum():
+		return true // the command might need this follower's disk, and would then time out
 	}
 	return c.log.low && c.now < c.handOver.refusedUntil
 }
+
+// checkOthersRoom notes the leader's report that a quorum has space. The report counts for an election timeout, because a
+// new leader must hear from its followers before it can repeat the report. checkOthersRoom is called at every tick.
+func (c *Core) checkOthersRoom() {
+	if c.node.OthersHaveRoom() {
+		c.log.othersRoomUntil = c.now + uint64(c.cfg.ElectionTicks)
+	}
+}
+
+// FullBesideQuorum reports whether this member's WAL is waiting for disk space, while the other members are known to form a
+// quorum that has space. The member then serves its clients as with a hung disk (stalled_disk.go), but adds no redundancy.
+// Only the core's goroutine may call FullBesideQuorum.
+func (c *Core) FullBesideQuorum() bool { return c.log.stuck && c.now < c.log.othersRoomUntil }
 
 // setLow records whether this member's disk is full and the WAL's preallocated reserve is running out. Raft reports
 // the condition to the leader.

@@ -58,6 +58,8 @@ type Member interface {
 	ReplayProgress() uint64
 	// MemoryExhausted reports whether the process is near its memory limit.
 	MemoryExhausted() bool
+	// FullBesideQuorum reports whether the member stores no entries because its disk is full, while a quorum has space.
+	FullBesideQuorum() bool
 	// Draining returns a channel that is closed when long-lived streams, such as watches, must end.
 	Draining() <-chan struct{}
 	// Outvoted is closed once the member refuses requests because its state differs from the majority's.

@@ -191,6 +191,7 @@ var (
 	errNoRoom     = errors.New("the member cannot persist entries from the leader")
 	errNotServing = errors.New("the member doesn't serve clients yet")
 	errNoVote     = errors.New("the member doesn't vote yet")
+	errNotStoring = errors.New("the member's disk is full, and the other members commit without it")
 )
 
 // probe is a Kubernetes liveness or readiness probe, and the checks that it runs.
@@ -279,7 +280,8 @@ func (h *healthHandler) because(check string) string {
 
 // check runs one of etcd's checks. Operators wait for /readyz before they take down the next
 // member, so linearizable_read also requires that clients are served, and non_learner that the
-// member's vote counts.
+// member's vote counts. A full member fails only beside a quorum that has space: otherwise clients
+// need the member for reads, and for the deletions that make room.
 func (h *healthHandler) check(ctx context.Context, name string) error {
 	st := h.member.Status()
 	switch name {
@@ -293,6 +295,9 @@ func (h *healthHandler) check(ctx context.Context, name string) error {
 		}
 		if st.Joining() || h.serving() && !h.awaitVote(ctx) {
 			return errNoVote
+		}
+		if h.member.FullBesideQuorum() {
+			return errNotStoring
 		}
 	case "serializable_read":
 		return h.read(ctx, true)

@@ -23,6 +23,9 @@ func (m *Member) publishDiskFull() {
 		"action", "if the member doesn't recover by itself, delete keys and compact the history, or enlarge the volume")
 }
 
+// FullBesideQuorum implements front.Member.
+func (m *Member) FullBesideQuorum() bool { return m.published.fullBesideQuorum.Load() }
+
 // publishSecondCopy records for other goroutines whether the member lacks its second copy for want of disk space, and
 // logs each change. The caller must be running the core actor.
 func (m *Member) publishSecondCopy() {

@@ -31,6 +31,7 @@ type published struct {
 	dataDirRemoved    atomic.Pointer[dataDirLoss]
 	backupSpilled     atomic.Bool // a backup has a temporary file; see spillingBackup
 	diskFull          atomic.Bool
+	fullBesideQuorum  atomic.Bool
 	secondCopyMissing atomic.Bool
 	memory            atomic.Pointer[memguard.State]
 	scrubbedBytes     atomic.Int64

@@ -38,6 +38,7 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 		m.publishHandOver(out)
 		m.publishSecondCopy()
 		m.publishStranded()
+		m.published.fullBesideQuorum.Store(m.replica.Core.FullBesideQuorum())
 		m.publishDamage(out)
 	case replica.ToLog:
 		m.publishDiskFull()
