@@ -246,7 +246,7 @@
 // While a full disk blocks the log, the driver can persist the term and vote
 // separately ([Node.Promise]), so that the member can still vote. Followers report a
 // nearly full disk to the leader, which lets the driver transfer leadership to a
-// member with free space.
+// member with free space. The leader tells such a follower whether a quorum has space.
 //
 // # Extension: lazy commit notification (lazy_commit.go)
 //

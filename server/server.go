@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/certwatch"
+	"github.com/holdfast-db/holdfast/server/internal/detour"
 	"github.com/holdfast-db/holdfast/server/internal/front"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
@@ -114,10 +115,10 @@ func (s *Server) open() (err error) {
 		return err
 	}
 	opened = append(opened, func() { err = errors.Join(err, s.member.Close()) })
-	s.front = front.New(s.settings, s.log, s.metrics, s.tracer, s.member, addresses)
+	s.front = front.New(s.settings, s.log, s.metrics, s.tracer, s.member, addresses, s.newDetour())
 	opened = append(opened, s.front.Discard)
 	s.metrics.Observe(s.settings, s.member, s.front.ResponseBytes)
-	s.peers = peerhttp.NewServer(s.settings, s.log, s.member, s.peerClient(), addresses.ServeConnections) // readmission must dial the listed address
+	s.peers = peerhttp.NewServer(s.settings, s.log, s.member, s.peerClient(), addresses.ServeConnections, s.front.ServeDetour) // readmission must dial the listed address
 	s.upkeep = upkeep.New(s.settings, s.log, s.member, s.memberClient(), s.stopping)
 	s.memory = memguard.New(s.settings, s.log, s.member, s.memberClient().Capacity)
 	if err := s.member.Connect(s.linkConfig()); err != nil {
@@ -154,6 +155,13 @@ func (s *Server) memberClient() *peerhttp.Client {
 	c := s.peerClient()
 	c.Indirect, c.Polls = s.member.DialIndirect, &s.polls
 	return c
+}
+
+func (s *Server) newDetour() *detour.Detour {
+	return &detour.Detour{
+		Status: s.member.Status, Dial: s.memberClient().DialDetour,
+		ElectionTimeout: time.Duration(s.settings.ElectionMS) * time.Millisecond, RequestTimeout: s.settings.RequestTimeout(),
+	}
 }
 
 // run starts the member's goroutines.

@@ -1,14 +1,11 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -18,7 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/internal/test/wrongstate"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
@@ -27,43 +24,8 @@ import (
 // its log has: as if its memory had failed when it applied the put.
 func spoilState(t testing.TB, cfg Config, member, cluster uint64, from, to string) {
 	t.Helper()
-	c := replica.DefaultConfig()
-	c.FS, c.Dir, c.Member, c.Cluster = disk.OS{}, cfg.DataDir, raft.NodeID(member), cluster
-	c.Rand, c.SnapshotLogBytesMin = rand.New(rand.NewPCG(1, 2)), 1
-	r, err := replica.Open(c)
-	if err != nil {
+	if err := wrongstate.Replace(cfg.DataDir, member, cluster, from, to); err != nil {
 		t.Fatal(err)
-	}
-	spoilt := false
-	for queue := []replica.Event{replica.TickEvent{To: replica.ToCore}}; len(queue) > 0; queue = queue[1:] {
-		ev := queue[0]
-		entries := slices.Clone(replica.EntriesOf(ev))
-		for i, e := range entries {
-			if bytes.Contains(e.Data, []byte(from)) {
-				entries[i].Data, spoilt = bytes.ReplaceAll(e.Data, []byte(from), []byte(to)), true
-			}
-		}
-		if len(entries) > 0 {
-			ev = replica.WithEntries(ev, entries)
-		}
-		var out replica.Output
-		actor := r.Actor(replica.ActorOf(ev))
-		actor.Step(ev, &out)
-		actor.Flush(&out)
-		if out.Fatal != nil {
-			t.Fatal(out.Fatal)
-		}
-		queue = append(queue, out.Events...)
-		for _, j := range out.Jobs {
-			err := error(nil)
-			for done := false; !done && err == nil; {
-				done, err = j.Step()
-			}
-			queue = append(queue, replica.JobDoneEvent{Job: j, Err: err})
-		}
-	}
-	if err := r.Close(); err != nil || !spoilt {
-		t.Fatalf("spoilt %t, %v", spoilt, err)
 	}
 }
 

@@ -183,6 +183,8 @@ func (o *Outcome) Response() (response any, decided bool, err error) {
 	switch {
 	case o.err == replica.ErrLeaderChanged: // only for reads; Backend.View retries with the next leader
 		return nil, false, nil
+	case o.err == replica.ErrDiskStalled: // an interceptor may pass the request to another member
+		return nil, false, nil
 	case o.err != nil:
 		return nil, !credentialsRefused(o.err), ToGRPC(o.err)
 	case o.view != nil:

@@ -91,7 +91,8 @@
 // (hand_over.go). Otherwise only requests that add no data are accepted (disk_space.go).
 //
 // A WAL write that finds no space is retried every second. Meanwhile the member
-// acknowledges no entries, but can still vote (full_disk_vote.go). A snapshot that does not
+// acknowledges no entries, but can still vote (full_disk_vote.go). It accepts writes only while
+// the leader reports that a quorum has space. A snapshot that does not
 // fit is abandoned and retried later. A member fits its files to a small disk
 // (disk_budget.go), and deletes what it can spare from a full disk (reclaim.go).
 //

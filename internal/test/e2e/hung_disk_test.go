@@ -71,8 +71,11 @@ func TestHungDisk(t *testing.T) {
 
 		m.setDisk(t, "healthy")
 		m.completeQuorum(t)
-		if got := must(m.client.Get(patient(t), "rejected"))(t); got.Count != 0 {
-			t.Error("a rejected put has taken effect")
+		if got := must(m.client.Get(patient(t), "detour"))(t); got.Count != 1 || got.Kvs[0].Version != 1 {
+			t.Errorf("the put that the leader served for this member: %v, want one version", got.Kvs)
+		}
+		if got := must(m.client.TimeToLive(patient(t), rejectedLease))(t); got.TTL != -1 {
+			t.Error("a rejected grant has taken effect")
 		}
 		m.openWatch(t)
 		m.use(t, "after")
@@ -206,12 +209,18 @@ func (m *hungMember) completeQuorum(t *testing.T) {
 	poll.Within(t, poll.Limit, func() error { _, err := m.client.Put(patient(t), "quorum", "v"); return err })
 }
 
+const rejectedLease = 7
+
 func (m *hungMember) expectRejections(t *testing.T) {
 	if _, err := m.watch.Recv(); status.Code(err) != codes.Unavailable {
 		t.Fatalf("the watch ended with %v, want Unavailable", err)
 	}
-	if _, err := m.client.Put(patient(t), "rejected", "v"); err == nil || !strings.Contains(err.Error(), "had no effect") {
-		t.Errorf("put: %v, want a rejection without effect", err)
+	if _, err := m.client.Put(patient(t), "detour", "v"); err != nil {
+		t.Errorf("put: %v, want the leader to serve it", err)
+	}
+	_, err := pb.NewLeaseClient(m.client.ActiveConnection()).LeaseGrant(patient(t), &pb.LeaseGrantRequest{ID: rejectedLease, TTL: 600})
+	if err == nil || !strings.Contains(err.Error(), "had no effect") {
+		t.Errorf("grant: %v, want a rejection without effect", err)
 	}
 	if _, err := m.client.KeepAliveOnce(patient(t), m.lease); err != nil {
 		t.Errorf("renewal: %v, although the leader needs nothing from this member's disk", err)

@@ -61,11 +61,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		l.limit.release()
 		return nil, err
 	}
-	c := &clientConn{Conn: socket.New(conn), limit: l.limit, host: remoteHost(conn.RemoteAddr())}
-	l.limit.census.opened(c.host)
-	c.local = budget.Addr{Addr: conn.LocalAddr(), Conn: &c.memory}
-	c.memory.Remote = conn.RemoteAddr()
-	return c, nil
+	return newClientConn(conn, l.limit), nil
 }
 
 // awaitSlot takes a slot for the next connection. It fails if the listener is closed first.
@@ -115,6 +111,14 @@ type clientConn struct {
 	local   budget.Addr
 	written atomic.Int64               // bytes sent by Write
 	stalls  atomic.Pointer[time.Timer] // see watchStalls
+}
+
+func newClientConn(conn net.Conn, limit *connectionLimit) *clientConn {
+	c := &clientConn{Conn: socket.New(conn), limit: limit, host: remoteHost(conn.RemoteAddr())}
+	limit.census.opened(c.host)
+	c.local = budget.Addr{Addr: conn.LocalAddr(), Conn: &c.memory}
+	c.memory.Remote = conn.RemoteAddr()
+	return c
 }
 
 // LocalAddr implements net.Conn. The address also carries the connection's memory budget to the handlers.

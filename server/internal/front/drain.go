@@ -36,6 +36,7 @@ func (f *Front) Drain() <-chan struct{} {
 // Close fails the remaining requests and closes all connections. The member must already have completed or failed its
 // pending requests. Use Wait to wait for the remaining goroutines.
 func (f *Front) Close() {
+	f.detour.Close()
 	if s, ok := f.grpc.(*rpc.Server); ok {
 		s.EndDirect(rpctypes.ErrGRPCStopped)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
+	"github.com/holdfast-db/holdfast/server/internal/detour"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
@@ -30,6 +31,7 @@ type Front struct {
 	responses *api.Responses
 	activity  *activity.Registry
 	readiness readiness
+	detour    *detour.Detour
 
 	addresses *Addresses
 	service   *api.Service
@@ -67,9 +69,10 @@ type Member interface {
 }
 
 // New returns the servers for a member's addresses.
-func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, tracer *tracing.Tracer, member Member, addresses *Addresses) *Front {
+func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, tracer *tracing.Tracer, member Member, addresses *Addresses,
+	writes *detour.Detour) *Front {
 	f := &Front{
-		set: set, log: log, metrics: counts, tracer: tracer, member: member, addresses: addresses, activity: member.Activity(),
+		set: set, log: log, metrics: counts, tracer: tracer, member: member, addresses: addresses, activity: member.Activity(), detour: writes,
 		responses: api.NewResponses(int64(set.ResponseMemoryBytes), set.Limits.ResponseBytes, cmp.Or(set.Seams.ResponseTimeout, set.RequestTimeout())),
 	}
 	f.activity.Notices = addresses.topNotices

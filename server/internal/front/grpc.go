@@ -105,7 +105,7 @@ func (f *Front) newGoServer(workers uint32) *grpc.Server {
 // unary returns the interceptors of every unary request, over gRPC or the JSON
 // gateway.
 func (f *Front) unary(guard *api.Guard) grpc.UnaryServerInterceptor {
-	return f.observeUnary(retryableUnary(f.responses.Unary(f.tracer.Unary(guard.Unary))))
+	return f.observeUnary(retryableUnary(f.responses.Unary(f.tracer.Unary(f.detour.Unary(guard.Unary)))))
 }
 
 // stream returns the interceptors of every stream.

@@ -61,6 +61,7 @@ type readable struct {
 func (m readable) View(context.Context, bool) (*state.View, error) { return nil, nil }
 func (m readable) ReplayProgress() uint64                          { return 0 }
 func (m readable) Outvoted() <-chan struct{}                       { return nil }
+func (m readable) FullBesideQuorum() bool                          { return false }
 func (m readable) Status() api.Status                              { return m.status }
 func (m readable) Report() reason.Report {
 	return reason.Report{Conditions: m.conditions, Alarms: m.alarms}

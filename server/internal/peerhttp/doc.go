@@ -9,6 +9,8 @@
 //	GET /members/memory   how much data a member's memory allows
 //	GET /members/connections
 //	                      a member's client connections; used by status and doctor
+//	GET /members/detour   upgrades the connection to the gRPC API, for the writes of a
+//	                      member that can't catch up without its disk
 //	GET /version
 //
 // WAL repair (entries.go, snapshot.go) and rejoin (readmit.go) also use this package. Raft traffic

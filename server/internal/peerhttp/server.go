@@ -55,7 +55,8 @@ type Viewer interface {
 }
 
 // NewServer returns a server that handles the connections passed to ServeConn. clients handles reason.ConnectionsPath.
-func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *Client, clients http.HandlerFunc) *Server {
+// serveDetour takes over a connection that was upgraded to the gRPC API.
+func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *Client, clients http.HandlerFunc, serveDetour func(net.Conn)) *Server {
 	h := &handler{set: set, member: member, peers: peers, log: log}
 	p := &Server{conns: portmux.NewHandoff(), reads: ReadLog{Log: log}}
 	mux := http.NewServeMux()
@@ -67,6 +68,7 @@ func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *C
 	mux.HandleFunc(statesPath, h.serveStates)
 	mux.HandleFunc(memoryPath, h.serveMemory)
 	mux.HandleFunc(reason.ConnectionsPath, clients)
+	mux.HandleFunc(detourPath, func(w http.ResponseWriter, r *http.Request) { p.serveDetour(w, r, h, serveDetour) })
 	mux.HandleFunc("/version", etcdhttp.Version)
 	mux.HandleFunc(hashKVPath, h.serveHashKV)
 	p.server = &http.Server{
