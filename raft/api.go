@@ -55,10 +55,14 @@ type Config struct {
 	// before the read fails. It is raised to ElectionTicks if it is lower.
 	ReadTimeoutTicks int
 	// PeerClosedTicks staggers the campaigns that start when the leader's process exits
-	// ([Node.PeerClosed]). The voter with the lowest ID campaigns immediately. The k-th voter after
+	// ([Node.PeerClosed]). The first voter in the order of succession campaigns immediately. The k-th voter after
 	// it waits k × PeerClosedTicks, plus a random delay of up to PeerClosedTicks. 0 disables these
 	// early campaigns, which is required if the driver serves reads from a leader lease.
 	PeerClosedTicks int
+	// Priority orders the successors of a leader, the highest first. A leader also transfers leadership to a voter
+	// with a higher priority that has been healthy for at least 30 election timeouts. Members learn their peers'
+	// priorities from [Node.Report].
+	Priority int32
 	// DisablePreVote turns PreVote off (thesis §9.6). A partitioned member then forces an election
 	// when it reconnects. CheckQuorum still applies, and voters with a live leader still refuse
 	// votes. A member that has observed slow disks during an election uses PreVote regardless

@@ -84,7 +84,8 @@ func (n *Node) HeldByOthers() Index {
 
 // Successor returns the best target for a leadership transfer, or 0 if there is none. It chooses the voter
 // with the highest match index among those that have responded recently, have free disk space, and are
-// receiving entries normally (state [Replicate]). Voters for which passOver returns true are skipped.
+// receiving entries normally (state [Replicate]), unless such a voter has a higher [Config.Priority] and keeps up.
+// Voters for which passOver returns true are skipped.
 func (n *Node) Successor(passOver func(NodeID) bool) NodeID {
 	if n.role != Leader {
 		return 0
@@ -92,7 +93,7 @@ func (n *Node) Successor(passOver func(NodeID) bool) NodeID {
 	fits := func(p *progress) bool {
 		return p.active(n.cfg.ElectionTicks) && p.replied() && !p.noRoom && p.state == Replicate && !passOver(p.id)
 	}
-	if p := n.leaderState.mostUpToDate(n.config(), fits); p != nil {
+	if p := n.preferredTo(n.leaderState.mostUpToDate(n.config(), fits), fits); p != nil {
 		return p.id
 	}
 	return 0

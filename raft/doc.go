@@ -226,12 +226,20 @@
 // # Extension: faster failover (succession.go)
 //
 // [Node.PeerClosed] skips the election timeout when the leader's process is known
-// to have exited. The voters then campaign in the order of their IDs, the first
+// to have exited. The voters then campaign in turn, the first
 // immediately. A voter that rejected a pre-vote before it noticed the exit grants
 // the pre-vote afterwards. A voter whose log is ahead of the candidate's campaigns
 // without waiting for its turn.
 //
 // After startup, [Node.ShortenFirstWait] shortens the first election timeout.
+//
+// # Extension: priorities (priority.go)
+//
+// Successors are ordered by Config.Priority, and then a much longer election timeout
+// comes last. The order decides the turns after a leader's exit, the first timeouts
+// after a leader's silence, and the target of a transfer that names none. A leader
+// transfers leadership to a voter with a higher priority once that voter has been
+// healthy for a while. The wait doubles if that voter keeps losing leadership.
 //
 // # Extension: slow, hung and full disks (slow_disk.go, stalled_disk.go, full_disk_vote.go, disk_space.go)
 //

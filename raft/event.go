@@ -184,6 +184,8 @@ const (
 	// ReasonAwaitsDisk: the current term's election is waiting for a disk write. This member, or a voter
 	// whose vote it requested, may still be persisting the term and vote.
 	ReasonAwaitsDisk
+	// ReasonPriority: a healthy voter has a higher Config.Priority than the leader.
+	ReasonPriority
 	reasons
 )
 
@@ -194,7 +196,7 @@ var reasonNames = [reasons]string{
 	"malformed", "misrouted", "unexpected", "not a member", "stale", "two leaders in a term",
 	"below commit", "entry missing", "conflict", "rejected", "unreachable", "compacted",
 	"timeout", "leader changed", "peer closed", "overloaded", "told",
-	"forgotten", "other lineage", "waiting for a disk",
+	"forgotten", "other lineage", "waiting for a disk", "priority",
 }
 
 // String names the reason in words.

@@ -152,7 +152,8 @@ func (n *Node) continueConfig() {
 // Node.Transfer) has the whole log, the leader first tells it to campaign, so that the cluster need not wait
 // for an election timeout.
 func (n *Node) stepDownRemoved() {
-	if p := n.transferTarget(0); p != nil && p.match == n.log.last() {
+	hasWholeLog := func(p *progress) bool { return p.match == n.log.last() }
+	if p := n.preferredTo(n.quickestSuccessor(), hasWholeLog); p != nil && hasWholeLog(p) {
 		n.sendTimeoutNow(p)
 	}
 	n.broadcastHeartbeat() // carries the commit index to the others

@@ -35,6 +35,7 @@ type Node struct {
 	leaderState *leaderState // Leader only
 	ballot      ballot       // PreCandidate and Candidate only
 	succession  succession
+	tenure      tenure
 	firstSeen   []seenIncarnation // peers' disk IDs that the configuration does not record yet
 	life        Life
 	peerMarks   peerMarks
@@ -130,6 +131,7 @@ func (n *Node) Tick() {
 	n.peerReports.waitTicks = max(n.peerReports.waitTicks-1, 0)
 	n.tickReads()
 	n.tickCommit()
+	n.tickPriority()
 	if n.role == Leader {
 		n.tickLeader()
 		return

@@ -25,6 +25,13 @@ type PeerReport struct {
 	// Lineage.RevisionFloor). It is set only by a peer that was restored from a backup and has had no leader
 	// since.
 	RevisionFloor uint64
+	// Priority is the peer's Config.Priority. ElectionTicks is the peer's minimum election timeout in this member's
+	// ticks, or 0 if the timeout is unknown.
+	Priority      int32
+	ElectionTicks int
+	// LacksPriorities is true if the peer's release ignores priorities. While such a peer is a voter, this member
+	// ignores priorities too.
+	LacksPriorities bool
 }
 
 // peerReports holds the latest PeerReport of each peer, and strengthens the election restriction.

@@ -80,6 +80,8 @@ type progress struct {
 	sentRound   uint64 // latest heartbeat round sent to the follower
 	ackedRound  uint64 // latest heartbeat round that the follower has acknowledged
 	ackOrder    int    // number of followers that acknowledged ackedRound before this follower
+
+	health health // see priority.go
 }
 
 // inflightAppend is one AppendEntries that isn't acknowledged yet.

@@ -192,6 +192,7 @@ func (n *Node) tickLeader() {
 		n.broadcastHeartbeat()
 		n.probeStalled()
 		n.bindIncarnations()
+		n.returnLeadership()
 	} else if late {
 		n.broadcastHeartbeat()
 	}

@@ -1,5 +1,7 @@
 package raft
 
+import "cmp"
+
 // succession is the state of the fast election that follows the exit of the leader's process (see
 // Node.PeerClosed). It is an extension to Raft. It is cleared when the leader or the term changes.
 type succession struct {
@@ -19,9 +21,9 @@ type succession struct {
 // can detect. If that member was the leader, this member campaigns without waiting for the election
 // timeout. A false report does not affect safety, which depends on quorums and not on timeouts.
 //
-// The voters campaign in the order of their IDs, the first immediately and the others
-// Config.PeerClosedTicks apart, so that the first usually wins unopposed. Early campaigns are
-// disabled if PeerClosedTicks is 0.
+// The voters campaign in the order of their priorities (Config.Priority) and then of their IDs, the first
+// immediately and the others Config.PeerClosedTicks apart, so that the first usually wins unopposed. Early
+// campaigns are disabled if PeerClosedTicks is 0.
 func (n *Node) PeerClosed(id NodeID) {
 	if n.role == Leader {
 		n.PeerUnreachable(id)
@@ -63,7 +65,7 @@ func (n *Node) PeerConnected(id NodeID) {
 }
 
 // rank returns the given member's position, from 0, in the order of campaigns after the leader's process has
-// exited. Voters campaign in ID order, skipping `closed`, the leader that exited.
+// exited. Equal voters (see compareSuccessors) campaign in ID order. The order skips `closed`, the leader that exited.
 //
 // A member whose removal is not yet committed may still campaign, although it is no longer listed as a voter.
 // Its rank is one higher than it would be as a voter.
@@ -74,7 +76,7 @@ func (n *Node) rank(id, closed NodeID) int {
 		case !m.votes() || m.ID == closed:
 		case m.ID == id:
 			rank--
-		case m.ID < id:
+		case cmp.Or(n.compareSuccessors(m.ID, id), cmp.Compare(m.ID, id)) < 0:
 			rank++
 		}
 	}

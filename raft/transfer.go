@@ -4,9 +4,9 @@ import "cmp"
 
 // Transfer starts a leadership transfer to the given voter (thesis §3.10). If the ID is 0, it
 // chooses the voter with the highest match index, preferring voters that have responded recently and
-// have free disk space. The leader refuses proposals until the target takes over or an election timeout
-// elapses. A repeated call with the same target has no effect, and a call with a different target aborts
-// the earlier transfer.
+// have free disk space, unless a healthy voter has a higher [Config.Priority]. The leader refuses proposals until
+// the target takes over or an election timeout elapses. A repeated call with the same target has no effect,
+// and a call with a different target aborts the earlier transfer.
 //
 // Errors: ErrNotLeader, ErrBadTransferee.
 func (n *Node) Transfer(to NodeID) error {
@@ -23,31 +23,40 @@ func (n *Node) Transfer(to NodeID) error {
 	if n.leaderState.transferee != 0 {
 		n.abortTransfer(ReasonAsked)
 	}
+	n.startTransfer(p, ReasonAsked)
+	return nil
+}
+
+func (n *Node) startTransfer(p *progress, why Reason) {
 	n.leaderState.transferee, n.leaderState.transferElapsed = p.id, 0
-	n.event(EventTransferStarted, ReasonAsked, p.id, 0)
+	n.event(EventTransferStarted, why, p.id, 0)
 	if p.match == n.log.last() {
 		n.sendTimeoutNow(p)
-		return nil
+		return
 	}
 	p.paused = false
 	n.leaderState.dirty = true // replicate first; onAcknowledged sends TimeoutNow once the target has caught up
-	return nil
 }
 
 func (n *Node) transferTarget(to NodeID) *progress {
 	if to == 0 {
-		// In an idle cluster, a crashed voter still has the highest match index.
-		active := func(p *progress) bool { return p.active(n.cfg.ElectionTicks) }
-		return cmp.Or(
-			n.leaderState.mostUpToDate(n.config(), func(p *progress) bool { return active(p) && !p.noRoom }),
-			n.leaderState.mostUpToDate(n.config(), active),
-			n.leaderState.mostUpToDate(n.config(), func(*progress) bool { return true }),
-		)
+		return n.preferredTo(n.quickestSuccessor(), func(*progress) bool { return true })
 	}
 	if m, ok := n.config().Find(to); !ok || !m.Voter {
 		return nil
 	}
 	return n.leaderState.find(to)
+}
+
+// quickestSuccessor returns the voter that can take over soonest, regardless of priorities, or nil.
+func (n *Node) quickestSuccessor() *progress {
+	// In an idle cluster, a crashed voter still has the highest match index.
+	active := func(p *progress) bool { return p.active(n.cfg.ElectionTicks) }
+	return cmp.Or(
+		n.leaderState.mostUpToDate(n.config(), func(p *progress) bool { return active(p) && !p.noRoom }),
+		n.leaderState.mostUpToDate(n.config(), active),
+		n.leaderState.mostUpToDate(n.config(), func(*progress) bool { return true }),
+	)
 }
 
 // sendTimeoutNow tells a follower that has the leader's whole log to campaign immediately.

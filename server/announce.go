@@ -31,7 +31,7 @@ func (s *Server) announce() {
 		"initial-cluster", set.InitialCluster, "initial-cluster-state", set.InitialClusterState,
 		"listen-client-urls", settings.URLStrings(set.ListenClient), "advertise-client-urls", settings.URLStrings(set.AdvertiseClient),
 		"listen-peer-urls", settings.URLStrings(set.ListenPeer), "initial-advertise-peer-urls", settings.URLStrings(set.AdvertisePeer),
-		"heartbeat-interval", set.HeartbeatMS, "election-timeout", set.ElectionMS,
+		"heartbeat-interval", set.HeartbeatMS, "election-timeout", set.ElectionMS, "leader-priority", set.LeaderPriority,
 		"initial-election-tick-advance", set.ElectionTickAdvance, "pre-vote", set.PreVote,
 		"snapshot-count", set.SnapshotCount, "snapshot-catchup-entries", set.CatchUpEntries,
 		"quota-backend-bytes", set.Quota(), "v2-deprecation", "write-only", "api-version", api.Version)

@@ -69,6 +69,9 @@ type Config struct {
 	ElectionTickAdvance bool
 	// PreVote lets a member start an election only if a quorum would vote for it.
 	PreVote bool
+	// LeaderPriority orders the successors of a leader, the highest first. Leadership also returns to a healthy
+	// member with a higher priority than the leader's.
+	LeaderPriority int
 
 	// A link to another member is closed if nothing arrives for RaftReadTimeout or
 	// if nothing can be written for RaftWriteTimeout. Values below five seconds
@@ -157,6 +160,9 @@ type Config struct {
 	// ForceNewCluster makes this member, with its data, the only one of a new
 	// cluster.
 	ForceNewCluster bool
+	// ForceFailoverID, if set, names one failover. The start acts as with ForceNewCluster, unless an earlier start in
+	// this data directory had the same ID.
+	ForceFailoverID string
 	// Rejoin controls what a member does if its data directory is empty, corrupt or an older copy. With "auto" (or ""),
 	// it asks the cluster to readmit it. With "never", it stops.
 	Rejoin string

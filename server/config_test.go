@@ -66,6 +66,8 @@ func TestConfigErrors(t *testing.T) {
 		{"no election", func(c *Config) { c.ElectionMS = -1 }, "--election-timeout must be >0"},
 		{"election too short", func(c *Config) { c.ElectionMS = 499 }, "--election-timeout[499ms] should be at least as 5 times as --heartbeat-interval[100ms]"},
 		{"election just long enough", func(c *Config) { c.ElectionMS = 500 }, ""},
+		{"priority too low", func(c *Config) { c.LeaderPriority = -1_000_001 }, "--leader-priority=-1000001 is out of range"},
+		{"binary failover ID", func(c *Config) { c.ForceFailoverID = "\xff" }, "--force-failover-id is longer than 256 bytes or isn't UTF-8 text"},
 		{"election too long", func(c *Config) { c.ElectionMS = 50_001 }, "--election-timeout[50001ms] is too long, and should be set less than 50000ms"},
 		{"no operations", func(c *Config) { c.MaxTxnOps = 0 }, "--max-txn-ops must be >0"},
 		{"no bytes", func(c *Config) { c.MaxRequestBytes = 0 }, "--max-request-bytes must be >0"},

@@ -472,6 +472,7 @@ func (ck *nodeChecker) noteDecisions(events []raft.Event) {
 		}
 		w.count.add("raft " + ev.Kind.String())
 		ck.checkConflict(&ev)
+		ck.checkReturn(&ev)
 		w.decided(n, ev)
 		w.observer.decided(n, ev)
 		if w.trace.verbose() {

@@ -109,6 +109,7 @@ func FaultKinds() int { return int(faultKinds) }
 
 // marks are the marks that Marks doesn't derive from a table.
 var marks = []string{
+	countReturns, "preferred leaders in calm",
 	// Crashes and recovery.
 	"crashes inside a disk operation", CountTornTails, "unfinished writes found whole", "unfinished writes lost",
 	"blackouts", "clean stops", "second processes refused", "late ticks", "members left broken",

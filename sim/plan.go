@@ -52,6 +52,8 @@ type Plan struct {
 	relay   bool    // members have the server's connections (relay.go)
 	volumes bool    // the run draws the sizes of the disks (volume.go)
 	stated  *stated // nil without a scenario
+	// priorities is zero in most runs (priority.go).
+	priorities priorities
 	// diskProfile, if not nil, determines the duration of each sync.
 	diskProfile *diskmodel.Profile
 }
@@ -190,6 +192,7 @@ func newPlan(o Options) Plan {
 	p.relay = *p.interval(faultFirewall) > 0 || *p.interval(faultLongCut) > 0
 	p.suitLateAcks()
 	p.volumes = drawsVolumes(o)
+	p.drawPriorities(o)
 	return p
 }
 
@@ -363,6 +366,9 @@ func (p *Plan) Print(w io.Writer) {
 	fmt.Fprintf(w, "  load     %+v\n  faults   %s\n", p.Load, p.faultList())
 	if p.diskProfile != nil {
 		fmt.Fprintf(w, "  profile  %v\n", p.diskProfile)
+	}
+	if line := p.priorities.line(); line != "" {
+		fmt.Fprintf(w, "  members  %s\n", line)
 	}
 	p.stated.print(w)
 }

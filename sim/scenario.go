@@ -371,6 +371,9 @@ func Script(o Options, actions []Action) string {
 	if p.relay {
 		b.WriteString("relay on\n")
 	}
+	if line := p.priorities.line(); line != "" {
+		b.WriteString(line + "\n")
+	}
 	for _, set := range p.faultSettings() {
 		b.WriteString("set " + set.name + " " + set.value + "\n")
 	}

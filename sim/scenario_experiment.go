@@ -20,7 +20,7 @@ type experiment struct {
 }
 
 // experimentSettings are the first words of these settings.
-var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "fsync", "disk", "jitter", "bandwidth", "cpu", "probe", "closing"}
+var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "priority", "fsync", "disk", "jitter", "bandwidth", "cpu", "probe", "closing"}
 
 // experimentWords adds the first words of the steps, for suggestions.
 var experimentWords = append([]string{"load", "measure", "end"}, experimentSettings...)
@@ -95,6 +95,8 @@ func (e *experiment) readOnce(word string, at syntax.Place, t *tokens) (err erro
 		var off bool
 		off, err = t.Off()
 		e.stated.relay = !off
+	case "priority":
+		err = e.stated.priorities.read(t)
 	case "closing":
 		e.closingOff, err = t.Off()
 	}

@@ -138,6 +138,7 @@ func TestRecordedScriptAsScenario(t *testing.T) {
 		{Seed: 1, Nodes: 3, Faults: []string{"connections", "log"}},
 		{Seed: 2, Faults: []string{bySite, "people"}}, {Seed: 3, Faults: []string{bySite, "operator"}},
 		{Seed: 22}, {Seed: 23}, {Seed: 27}, {Seed: 28}, // with extra faults
+		{Seed: 30}, // with priorities
 	}
 	for seed := uint64(1); seed <= 16; seed++ {
 		runs = append(runs, Options{Seed: seed, Nodes: 3}, Options{Seed: seed, Faults: []string{bySite}})

@@ -22,6 +22,7 @@ type stated struct {
 	preVoteStated, preVoteOff bool
 	checkQuorumOff            bool
 	relay                     bool // see relay.go
+	priorities                priorities
 
 	syncStated bool
 	sync       syntax.Span
@@ -225,6 +226,7 @@ func (s *stated) roundTrip(a, b int) int64 {
 // apply puts the timings into a plan, before the "set" lines.
 func (s *stated) apply(p *Plan) {
 	p.stated, p.relay = s, s.relay // even with "swarm", the seed doesn't choose the network
+	p.priorities = s.priorities
 	p.Net.Ordered = p.Net.Ordered || s.ordered || s.limits.Any()
 	if s.preVoteStated {
 		p.Raft.DisablePreVote = s.preVoteOff

@@ -39,7 +39,7 @@
 //
 // The dialer opens each connection with a [Hello]. It contains the cluster ID, the
 // IDs of the sender and the intended receiver, and the sender's incarnation, boot
-// counter and last durable entry. The acceptor responds with its own Hello, or with
+// counter, last durable entry, leader priority and election timeout. The acceptor responds with its own Hello, or with
 // a [Refusal] that gives the reason. All later frames belong to that pair of
 // members, and the receiver checks each message's From against it. Package
 // transport/tcp describes how connections are used.

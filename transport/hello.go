@@ -26,8 +26,9 @@ import (
 //	80       82        82+length
 //
 // Starting at the lowest bit, the flags encode these fields of [Hello]: Snapshot, EndOnly, EndsEarly,
-// TakesAnswers, whether History is present, Duplex, Unlisted, ClaimsLocks, whether Dialed is present, and ReadsUnsynced.
-// History follows config, with a u16 length, and Dialed (u64) follows History.
+// TakesAnswers, whether History is present, Duplex, Unlisted, ClaimsLocks, whether Dialed is present, ReadsUnsynced,
+// and whether Priority and ElectionMicros are present. After config come History, with a u16 length, Dialed (u64),
+// Priority (i32) and ElectionMicros (u64).
 // Release 0.1 knows only the Snapshot flag, and its Hello ends after the URLs. Unknown flags and
 // trailing bytes are reserved for later versions and are ignored, so that an old member can still
 // respond to a newer member.
@@ -50,13 +51,14 @@ const (
 	helloClaimsLocks
 	helloDialed
 	helloReadsUnsynced
+	helloPriority
 )
 
 // AppendHello appends the encoding of h. It panics if h.URLs exceeds HelloURLsBytesMax, which the
 // caller must have checked at startup.
 func AppendHello(dst []byte, h Hello) []byte {
 	le := binary.LittleEndian
-	dst = append(slices.Grow(dst, helloBytesMin+len(h.URLs)+helloProcessBytes+2+len(h.History)+8), helloMagic...)
+	dst = append(slices.Grow(dst, helloBytesMin+len(h.URLs)+helloProcessBytes+2+len(h.History)+8+4+8), helloMagic...)
 	dst = le.AppendUint32(dst, h.Version)
 	dst = le.AppendUint32(dst, h.flags())
 	dst = le.AppendUint64(dst, h.Cluster)
@@ -78,6 +80,10 @@ func AppendHello(dst []byte, h Hello) []byte {
 	}
 	if h.Dialed != 0 {
 		dst = le.AppendUint64(dst, uint64(h.Dialed))
+	}
+	if h.ElectionMicros != 0 {
+		dst = le.AppendUint32(dst, uint32(h.Priority))
+		dst = le.AppendUint64(dst, h.ElectionMicros)
 	}
 	return dst
 }
@@ -113,6 +119,9 @@ func (h *Hello) flags() (flags uint32) {
 	if h.ReadsUnsynced {
 		flags |= helloReadsUnsynced
 	}
+	if h.ElectionMicros != 0 {
+		flags |= helloPriority
+	}
 	return flags
 }
 
@@ -144,6 +153,13 @@ func DecodeHello(b []byte) (Hello, error) {
 	}
 	if flags&helloDialed != 0 {
 		h.Dialed = URLDigest(c.u64("dialed"))
+	}
+	if flags&helloPriority != 0 {
+		h.Priority = int32(c.u32("priority"))
+		h.ElectionMicros = c.u64("election timeout")
+		if h.ElectionMicros == 0 {
+			c.fail("election timeout 0")
+		}
 	}
 	if c.err != nil {
 		return Hello{}, fmt.Errorf("hello: %w", c.err)

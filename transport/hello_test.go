@@ -35,7 +35,8 @@ func TestHelloGolden(t *testing.T) {
 }
 
 func TestHelloRoundTrip(t *testing.T) {
-	for _, h := range []Hello{hello(), {}, {From: 1}, {EndOnly: true}, {EndsEarly: true}, {ReadsUnsynced: true}, {History: "h", Dialed: 7}} {
+	for _, h := range []Hello{hello(), {}, {From: 1}, {EndOnly: true}, {EndsEarly: true}, {ReadsUnsynced: true}, {History: "h", Dialed: 7},
+		{ElectionMicros: 1}, {History: "h", Dialed: 7, Priority: -3, ElectionMicros: 1_000_000}} {
 		if got, err := DecodeHello(AppendHello(nil, h)); err != nil || got != h {
 			t.Fatalf("%+v became %+v, %v", h, got, err)
 		}

@@ -143,6 +143,10 @@ type Hello struct {
 	// Dialed identifies the URL that the sender has dialed. It is 0 in a response, on a relayed connection, and
 	// in releases 0.4 and older.
 	Dialed URLDigest
+	// Priority is the sender's raft.Config.Priority, and ElectionMicros its minimum election timeout. Priority is sent
+	// only if ElectionMicros is not 0. Releases 0.7 and older send neither.
+	Priority       int32
+	ElectionMicros uint64
 }
 
 // Process identifies one run of a member's process, from start to exit.

@@ -32,6 +32,14 @@ func ourNetworkFlags() []Option {
 				"although some voter is down and they can't dial it, or its URL is new. Use the flag only to regain a quorum, then run 'member update' and remove the flag: " +
 				"if a copy of the data directory runs too, acknowledged writes can be lost.",
 			bind: text(func(c *server.Config) *string { return &c.VouchPeerURL })},
+		{Name: "leader-priority",
+			Help: "Preference for this member as leader, from -1000000 to 1000000. The highest priority succeeds a leader first, and a leader hands over " +
+				"to a member with a higher priority that has been healthy for at least 30 election timeouts. Any voter can still be elected.",
+			bind: integer(func(c *server.Config) *int { return &c.LeaderPriority })},
+		{Name: "force-failover-id",
+			Help: "For fencing agents: act as --force-new-cluster, unless an earlier start in this data directory had the same value. " +
+				"Give each failover a new value, and fence the other members first. Refused while the other members have a quorum.",
+			bind: text(func(c *server.Config) *string { return &c.ForceFailoverID })},
 		{Name: "rpc-server",
 			Help: "gRPC server implementation for client requests: 'holdfast', the built-in server, or 'grpc-go', the server that etcd uses, which takes more CPU time.",
 			bind: oneOf(func(c *server.Config) *string { return &c.RPCServer }, "holdfast", "grpc-go")},

@@ -54,6 +54,8 @@ type Config struct {
 	// PeerClosedTick sets [raft.Config.PeerClosedTicks]. When the leader's process exits, followers campaign without
 	// waiting for the election timeout, one after another and this many ticks apart. 0 disables such early elections.
 	PeerClosedTick int
+	// LeaderPriority sets [raft.Config.Priority]. The driver passes on the peers' priorities in [PeerReportEvent].
+	LeaderPriority int32
 	// DisablePreVote lets a member start an election without a pre-vote round (thesis §9.6).
 	DisablePreVote bool
 	// ElectionSpreadTicks and DisableCheckQuorum are passed to [raft.Config], for experiments in the simulator.

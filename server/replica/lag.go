@@ -104,6 +104,9 @@ func (c *Core) noteLag(from raft.NodeID, eager bool) {
 	l.behind[i].until = c.now + noticeTicks
 	l.behind[i].eager = eager
 	l.paused = c.mustPause()
+	if c.now-l.behind[i].since >= uint64(c.cfg.ElectionTicks/2) { // any busy member lags briefly
+		c.node.PeerLags(from)
+	}
 }
 
 // mustPause reports whether the main lane must wait for a peer.

@@ -102,7 +102,7 @@ var raftMutants = []mutant{
 		{"raft/replicate.go", "	case n.leaderState.transferee != 0:\n		return EntryID{}, ErrTransferring\n", ""},
 	}},
 	{id: "18b", name: "TimeoutNow is sent before the transferee has caught up", edits: []edit{
-		{"raft/transfer.go", "	if p.match == n.log.last() {\n		n.sendTimeoutNow(p)\n		return nil\n	}\n", "	if true {\n		n.sendTimeoutNow(p)\n		return nil\n	}\n"},
+		{"raft/transfer.go", "	if p.match == n.log.last() {\n		n.sendTimeoutNow(p)\n		return\n	}\n", "	if true {\n		n.sendTimeoutNow(p)\n		return\n	}\n"},
 	}},
 	{id: "19", name: "election timeouts are not randomized", edits: []edit{
 		{"raft/node.go", "n.electionTimeout = n.cfg.ElectionTicks + n.cfg.Rand.IntN(n.cfg.ElectionTicks)", "n.electionTimeout = n.cfg.ElectionTicks"},

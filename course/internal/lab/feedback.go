@@ -74,6 +74,7 @@ var invariantHarms = []harm{
 	{"V8 ", "a member had work at a tick through which a server would sleep, so that work would be late"},
 	{"V9 ", "an event that a server would delay, or handle on a peer's connection, caused more work than it may"},
 	{"V10 ", "a member's own files keep its disk full after a deletion and a compaction, so the member refuses writes permanently"},
+	{"V11 ", "leadership didn't settle on the member with the highest priority, or moved there too early"},
 }
 
 // stepHarms is keyed by the lines of the labs' scenarios.

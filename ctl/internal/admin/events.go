@@ -36,6 +36,7 @@ var leaderCauses = map[reason.LeaderCause]string{
 	reason.LeaderTransfer:   " (a client asked, as move-leader does)",
 	reason.LeaderLostQuorum: " (the former leader heard from no majority)",
 	reason.LeaderPause:      " (the former leader's process didn't run)",
+	reason.LeaderPriority:   " (the new leader has a higher --leader-priority)",
 }
 
 // leaderChangeLine describes the change to the newest term, or returns "" if no member has seen that change.

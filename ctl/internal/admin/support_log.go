@@ -19,7 +19,7 @@ var keptFields = slices.Sorted(strings.FieldsSeq(`
 	follower-compact-revision
 	follower-hash follower-peer-id follower-revision found-peers from hash-1 hash-2 heartbeat-interval hosts index
 	initial-advertise-peer-urls initial-cluster initial-cluster-state initial-election-tick-advance interval ip-addresses
-	key-file keys last last-entry last-renewal last-revision leader-compact-revision leader-hash leader-id leader-revision
+	key-file keys last last-entry last-renewal last-revision leader-compact-revision leader-hash leader-id leader-priority leader-revision
 	lease-id lease-ttl left-out left_out level library limit
 	lines listed listen-client-urls listen-peer-urls local-member-compact-revision local-member-hash local-member-id
 	local-member-revision log-starts-at logger member-id members method missing mode ms msg name next-update not-after

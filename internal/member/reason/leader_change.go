@@ -18,6 +18,7 @@ const (
 	LeaderLostQuorum LeaderCause = "lost quorum"
 	LeaderPause      LeaderCause = "pause"
 	LeaderRemoval    LeaderCause = "removal"
+	LeaderPriority   LeaderCause = "priority"
 )
 
 // LeaderChange is the last change of leader that a member has seen. Ages don't depend on the machines' clocks.

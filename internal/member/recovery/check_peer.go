@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -52,7 +53,7 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 	return transport.Hello{
 		Cluster: m.cfg.Cluster, From: st.ID, Incarnation: st.Incarnation, Boot: m.boot, Nonce: m.nonce,
 		Term: st.Term, Durable: raft.EntryID{Index: st.Persisted}, Config: st.Config.At.Index, History: HistoryOf(st).Encode(),
-		ReadsUnsynced: true,
+		ReadsUnsynced: true, Priority: m.cfg.LeaderPriority, ElectionMicros: uint64(m.cfg.ElectionTicks) * uint64(m.cfg.TickMicros),
 	}
 }
 
@@ -74,6 +75,9 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 			m.changedDisk = peer.From
 		}
 		m.accepted, m.handshakeCommit = remember(m.accepted, c), max(m.handshakeCommit, report.Commit.Index)
+		report.Priority = peer.Priority
+		report.ElectionTicks = int(min(peer.ElectionMicros/uint64(m.cfg.TickMicros), math.MaxInt32))
+		report.LacksPriorities = peer.ElectionMicros == 0
 	}
 	return refusal, replica.PeerReportEvent{Report: report}
 }

@@ -30,8 +30,8 @@ type UnlistedCopy struct{ error }
 
 func (u UnlistedCopy) Unwrap() error { return u.error }
 
-// force implements --force-new-cluster: it begins a new cluster history (lineage) in which this member is the only
-// member. It refuses to do so if the other members have a quorum.
+// force implements --force-new-cluster and --force-failover-id: it begins a new cluster history (lineage) in which
+// this member is the only member. It refuses to do so if the other members have a quorum.
 func (s *starter) force() error {
 	if s.result.Rejoined {
 		return forceRefusal("refused because the directory belongs to a member that is rejoining its cluster, and whose data is set aside. " +
@@ -52,7 +52,7 @@ func (s *starter) force() error {
 		return err
 	}
 	// Ignoring the flag would let a copy join the original cluster. Forcing would split a moved member from its cluster.
-	if s.lastForce != nil && len(st.Config.Config.Members) > 1 {
+	if !s.lastForce.WithoutFlag && !s.isNewFailover() && len(st.Config.Config.Members) > 1 {
 		return forceRefusal("refused because the previous start had the flag too, but this name or these peer URLs are not the member's; nothing was changed. " +
 			"If the member has moved, remove the flag. If this is a copy or the only survivor, delete " + path.Join(s.cfg.Dir, forcedFile))
 	}
@@ -65,8 +65,20 @@ func (s *starter) force() error {
 		removed[i] = m.ID.String()
 	}
 	s.result.Forced = true
+	if s.isNewFailover() {
+		s.host.Warn("--force-failover-id: this member is now the only member of its cluster", "failover-id", s.set.FailoverID, "removed-member-ids", removed)
+		return nil
+	}
 	s.host.Warn("--force-new-cluster: this member is now the only member of its cluster; remove the flag before the next start", "removed-member-ids", removed)
 	return nil
+}
+
+// forcingFlag returns the flag for which this start forces a new cluster.
+func (s *starter) forcingFlag() string {
+	if s.isNewFailover() {
+		return "--force-failover-id"
+	}
+	return "--force-new-cluster"
 }
 
 // storedStatus reads the Raft status from the WAL, and changes nothing.

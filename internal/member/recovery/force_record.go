@@ -9,11 +9,12 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// forcedFile exists if the previous start had --force-new-cluster. The flag takes effect only at a member's first
-// start after it is added, so a flag that is left in the settings is harmless.
+// forcedFile exists if the previous start had --force-new-cluster, or any start had --force-failover-id. The flag
+// takes effect only at a member's first start after it is added, and an ID only once, so either is harmless if it is
+// left in the settings.
 const forcedFile = "forced.json"
 
-const forceIgnored = "--force-new-cluster was already set at the previous start and has no effect; remove the flag. To force again, start the member once without it"
+const forceIgnored = "--force-new-cluster was already set at the previous start and has no effect; remove the flag. To force again, start the member once without it, or pass a new --force-failover-id"
 
 // forceRecord is the content of forcedFile. The record identifies the start that wrote it, because a copy of the data
 // directory has the file too, and must not mistake a request to clone for a leftover flag. Releases up to 0.4 write
@@ -21,27 +22,56 @@ const forceIgnored = "--force-new-cluster was already set at the previous start 
 type forceRecord struct {
 	Name string   `json:"name"`
 	URLs []string `json:"peer_urls"`
+	// FailoverIDs lists the last values of --force-failover-id, oldest first. WithoutFlag is true if the previous start
+	// lacked --force-new-cluster. Releases up to 0.7 ignore both fields.
+	FailoverIDs []string `json:"failover_ids,omitempty"`
+	WithoutFlag bool     `json:"without_flag,omitempty"`
+
+	unreadable bool
 }
 
-// loadForceRecord returns nil if there is no forcedFile. An unreadable file counts as a record without fields.
-func loadForceRecord(fs disk.FS, dir string) (*forceRecord, error) {
+// failoverIDsMax bounds forceRecord.FailoverIDs.
+const failoverIDsMax = 100
+
+// loadForceRecord reads forcedFile, which may be missing. An unreadable file counts as a record without fields.
+func loadForceRecord(fs disk.FS, dir string) (r forceRecord, err error) {
 	if found, err := hasFile(fs, dir, forcedFile); err != nil || !found {
-		return nil, err
+		return forceRecord{WithoutFlag: true}, err
 	}
-	var r forceRecord
 	if _, err := LoadNote(fs, path.Join(dir, forcedFile), &r); err != nil {
-		r = forceRecord{}
+		r = forceRecord{unreadable: true}
 	}
-	return &r, nil
+	return r, nil
 }
 
-// ForgetForce makes the next --force-new-cluster in a data directory take effect.
-func ForgetForce(fs disk.FS, dir string) error { return DropNote(fs, path.Join(dir, forcedFile)) }
+// save writes forcedFile, or removes the file if the record is empty.
+func (r forceRecord) save(fs disk.FS, dir string) error {
+	if r.WithoutFlag && len(r.FailoverIDs) == 0 {
+		return DropNote(fs, path.Join(dir, forcedFile))
+	}
+	return SaveNote(fs, path.Join(dir, forcedFile), r)
+}
+
+// ForgetForce makes the next --force-new-cluster in a data directory take effect. It keeps the failover IDs, because
+// a leftover ID must not split a restored cluster either.
+func ForgetForce(fs disk.FS, dir string) error {
+	r, err := loadForceRecord(fs, dir)
+	if err != nil || r.WithoutFlag {
+		return err
+	}
+	return forceRecord{FailoverIDs: r.FailoverIDs, WithoutFlag: true}.save(fs, dir)
+}
+
+// isNewFailover reports whether --force-failover-id has a value that no earlier start is known to have had. An unreadable
+// record may hold the value. An ignored value only needs another start, whereas a wrong force can lose writes.
+func (s *starter) isNewFailover() bool {
+	return s.set.FailoverID != "" && !s.lastForce.unreadable && !slices.Contains(s.lastForce.FailoverIDs, s.set.FailoverID)
+}
 
 // forceIsLeftover reports whether the previous start had --force-new-cluster too, and was a start of the same member.
 func (s *starter) forceIsLeftover() bool {
 	r := s.lastForce
-	if r == nil || r.Name != "" && r.Name != s.set.Name {
+	if r.WithoutFlag || r.Name != "" && r.Name != s.set.Name {
 		return false
 	}
 	return slices.Equal(r.URLs, s.set.URLs) || s.listedAsOwner()
@@ -71,18 +101,44 @@ func (s *starter) listedAsOwner() (listed bool) {
 	return listed
 }
 
-// recordForce writes forcedFile if --force-new-cluster is set, and removes the file otherwise.
+// recordForce updates forcedFile. It writes nothing if the settings are those of the previous start.
 //
 // recordForce runs after the member is opened and before the member sends a message. After a crash before this point,
 // the next start applies the flag again, which is harmless because the member is already the only voter.
 func (s *starter) recordForce() error {
+	s.logIgnoredForce()
+	r, changed := s.lastForce, false
 	switch {
 	case s.leftoverForce:
-		s.host.Warn(forceIgnored)
 	case s.set.Force:
-		return SaveNote(s.fs, path.Join(s.cfg.Dir, forcedFile), forceRecord{s.set.Name, s.set.URLs})
-	case s.lastForce != nil:
-		return ForgetForce(s.fs, s.cfg.Dir)
+		r = forceRecord{Name: s.set.Name, URLs: s.set.URLs, FailoverIDs: r.FailoverIDs}
+		changed = true
+	case !r.WithoutFlag:
+		r = forceRecord{FailoverIDs: r.FailoverIDs, WithoutFlag: true}
+		changed = true
 	}
-	return nil
+	if id := s.set.FailoverID; id != "" && !slices.Contains(r.FailoverIDs, id) {
+		r.FailoverIDs = append(r.FailoverIDs[max(len(r.FailoverIDs)-failoverIDsMax+1, 0):], id)
+		changed = true
+	}
+	if !changed {
+		return nil
+	}
+	return r.save(s.fs, s.cfg.Dir)
 }
+
+func (s *starter) logIgnoredForce() {
+	switch id := s.set.FailoverID; {
+	case s.result.Forced:
+	case id != "" && s.lastForce.unreadable:
+		s.host.Warn("--force-failover-id has no effect, because forced.json was unreadable; to force, pass a new value", "failover-id", id)
+	case id != "" && !s.isNewFailover():
+		s.host.Info("--force-failover-id has no effect, because an earlier start had the same value", "failover-id", id)
+	}
+	if s.ignoresForceFlag() {
+		s.host.Warn(forceIgnored)
+	}
+}
+
+// ignoresForceFlag reports whether a leftover --force-new-cluster deserves a warning.
+func (s *starter) ignoresForceFlag() bool { return s.leftoverForce && !s.result.Forced }

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"errors"
+	"strconv"
 	"testing"
 )
 
@@ -14,14 +15,14 @@ func TestForceIsIgnoredOnlyByTheSameMember(t *testing.T) {
 		name, url   string
 		refused     bool
 	}{
-		{"the member", forcedFile, forceRecord{"n1", []string{"http://n1"}}, "n1", "http://n1", false},
+		{"the member", forcedFile, forceRecord{Name: "n1", URLs: []string{"http://n1"}}, "n1", "http://n1", false},
 		{"the member after an upgrade", forcedFile, released, "n1", "http://n1", false},
 		{"the member with a damaged record", forcedFile, "damage", "n1", "http://n1", false},
-		{"the member after a move", forcedFile, forceRecord{"n1", []string{"http://old"}}, "n1", "http://n1", false},
-		{"a survivor at an unlisted address", forcedFile, forceRecord{"n1", []string{"http://new"}}, "n1", "http://new", false},
-		{"a copy", forcedFile, forceRecord{"n1", []string{"http://n1"}}, "copy", "http://copy", true},
-		{"a copy with the member's name", forcedFile, forceRecord{"n1", []string{"http://n1"}}, "n1", "http://copy", true},
-		{"a copy with the member's URL", forcedFile, forceRecord{"n1", []string{"http://n1"}}, "copy", "http://n1", true},
+		{"the member after a move", forcedFile, forceRecord{Name: "n1", URLs: []string{"http://old"}}, "n1", "http://n1", false},
+		{"a survivor at an unlisted address", forcedFile, forceRecord{Name: "n1", URLs: []string{"http://new"}}, "n1", "http://new", false},
+		{"a copy", forcedFile, forceRecord{Name: "n1", URLs: []string{"http://n1"}}, "copy", "http://copy", true},
+		{"a copy with the member's name", forcedFile, forceRecord{Name: "n1", URLs: []string{"http://n1"}}, "n1", "http://copy", true},
+		{"a copy with the member's URL", forcedFile, forceRecord{Name: "n1", URLs: []string{"http://n1"}}, "copy", "http://n1", true},
 		{"a copy from an earlier release", forcedFile, released, "copy", "http://copy", true},
 		{"a copy of a rejoining member", readmissionFile,
 			readmission{Readmission: Readmission{Member: 1, Incarnation: 77}, Cluster: 0xc1, Accepted: true, Aside: 1}, "copy", "http://copy", true},
@@ -44,5 +45,63 @@ func TestForceIsIgnoredOnlyByTheSameMember(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFailoverIDForcesOnce(t *testing.T) {
+	fs := committed(foundedLog(7)).store(t, 1)
+	forget := func() error { return ForgetForce(fs, "/data") }
+	damage := func() error { return SaveNote(fs, "/data/"+forcedFile, "damage") }
+	for i, step := range []struct {
+		before       func() error
+		id           string
+		flag, forced bool
+	}{
+		{id: "a", forced: true},
+		{id: "a"},
+		{id: "b", forced: true},
+		{},
+		{id: "b"},
+		{id: "a"},
+		{flag: true, id: "b", forced: true}, // an ID doesn't make the flag a leftover
+		{flag: true, id: "b"},
+		{flag: true, id: "c", forced: true},
+		{flag: true},
+		{before: forget, id: "c"},
+		{before: damage, id: "c"},
+		{id: "c"},
+		{id: "d", forced: true},
+	} {
+		if step.before != nil {
+			if err := step.before(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		set := Settings{Name: "n1", URLs: []string{"http://n1"}, Force: step.flag, FailoverID: step.id}
+		started, err := Start(newRepairHost(t, nil), set, repairConfig(fs, 1))
+		if err != nil {
+			t.Fatalf("start %d: %v", i, err)
+		}
+		if err := started.Replica.Close(); err != nil || started.Forced != step.forced {
+			t.Fatalf("start %d: forced: %t, error %v", i, started.Forced, err)
+		}
+	}
+}
+
+func TestFailoverIDsAreBounded(t *testing.T) {
+	fs := committed(foundedLog(7)).store(t, 1)
+	s := starter{host: newRepairHost(t, nil), fs: fs, cfg: repairConfig(fs, 1)}
+	for i := range failoverIDsMax + 2 {
+		s.set.FailoverID = strconv.Itoa(i)
+		err := s.recordForce()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.lastForce, err = loadForceRecord(fs, "/data"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if ids := s.lastForce.FailoverIDs; len(ids) != failoverIDsMax || ids[0] != "2" {
+		t.Errorf("the record has %v", ids)
 	}
 }

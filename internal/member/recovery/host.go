@@ -22,9 +22,10 @@ type Settings struct {
 	Listed       map[string][]string
 	ClientURLs   []string // --advertise-client-urls
 
-	Existing    bool // --initial-cluster-state=existing
-	Force       bool // --force-new-cluster
-	NeverRejoin bool // --rejoin=never
+	FailoverID  string // --force-failover-id
+	Existing    bool   // --initial-cluster-state=existing
+	Force       bool   // --force-new-cluster
+	NeverRejoin bool   // --rejoin=never
 	LearnersMax int
 	// RejoinPauses, if not nil, overrides rejoinPauses: how long a member waits to rejoin after its state has
 	// diverged from the majority's. Element i applies after i earlier divergences in a row.

@@ -86,7 +86,7 @@ func newMonitor(s *starter) *Monitor {
 	r := s.result.Replica
 	return &Monitor{
 		set: s.set, cfg: s.cfg, dirs: s.dirArguments(), boot: r.Recovered().Boot, nonce: r.Core.Nonce(),
-		forceIgnored: s.leftoverForce, resumed: s.resumed, reverted: revertedPeers{committed: s.peersCommitted},
+		forceIgnored: s.ignoresForceFlag(), resumed: s.resumed, reverted: revertedPeers{committed: s.peersCommitted},
 	}
 }
 

@@ -56,9 +56,9 @@ type starter struct {
 	// unidentified is true if the superblock was unreadable when identifyFromDisk tried to read the member's
 	// IDs.
 	unidentified bool
-	// lastForce is nil unless the previous start had --force-new-cluster. leftoverForce is true if this start ignores
-	// the flag for that reason.
-	lastForce     *forceRecord
+	// lastForce is the content of forcedFile. leftoverForce is true if this start ignores --force-new-cluster, because
+	// the previous start had the flag too.
+	lastForce     forceRecord
 	leftoverForce bool
 }
 
@@ -101,9 +101,10 @@ const recoveriesMax = 3
 func (s *starter) recover() error {
 	err := s.identify()
 	s.leftoverForce = s.set.Force && s.forceIsLeftover()
-	if err == nil && s.set.Force && !s.leftoverForce && (s.result.HadData || s.result.Rejoined) {
+	asked := s.set.Force && !s.leftoverForce || s.isNewFailover()
+	if err == nil && asked && (s.result.HadData || s.result.Rejoined) {
 		if err := s.force(); err != nil {
-			return fmt.Errorf("--force-new-cluster: %w", err)
+			return fmt.Errorf("%s: %w", s.forcingFlag(), err)
 		}
 	}
 	if err == nil && s.peersReverted && !s.result.Forced {

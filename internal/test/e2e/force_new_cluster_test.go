@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -181,5 +182,47 @@ func TestForceNewClusterBesideMajority(t *testing.T) {
 				t.Errorf("the start wasn't refused:\n%s", tail)
 			}
 		})
+	}
+}
+
+// TestFailoversOfFencingAgent: the survivor of two members is forced twice in a row, and its peer joins again each time.
+// A restart with the same ID keeps that peer.
+func TestFailoversOfFencingAgent(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2)
+	survivor, peer := c.Members[0], c.Members[1]
+	for _, id := range []string{"first", "second"} {
+		must(connect(t, survivor.ClientURL).Put(patient(t), "k", id))(t)
+		if err := errors.Join(c.KillAll(), peer.Wipe()); err != nil {
+			t.Fatal(err)
+		}
+		if err := survivor.Restart(patient(t), "--force-failover-id="+id); err != nil {
+			t.Fatal(err)
+		}
+		cli := connect(t, survivor.ClientURL)
+		if got := must(cli.Get(patient(t), "k"))(t); len(got.Kvs) != 1 || string(got.Kvs[0].Value) != id {
+			t.Fatalf("after the %s failover: %v", id, got.Kvs)
+		}
+		addMember(t, cli, peer)
+		if err := peer.Restart(patient(t), "--initial-cluster-state=existing"); err != nil {
+			t.Fatal(err)
+		}
+		awaitPage(t, peer.ClientURL+"/readyz", 200, "ok")
+	}
+	restartGracefully(t, survivor, "--force-failover-id=second")
+	if list := must(connect(t, survivor.ClientURL).MemberList(patient(t)))(t); len(list.Members) != 2 {
+		t.Errorf("a repeated ID leaves the members %v", list.Members)
+	}
+}
+
+func TestFailoverIDBesideMajority(t *testing.T) {
+	t.Parallel()
+	m := startCluster(t, 3).Members[0]
+	if err := errors.Join(m.Kill(), m.Start("--force-failover-id=first")); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the start to be refused", func() bool { return !m.Running() })
+	if tail := m.LogTail(5); !strings.Contains(tail, "--force-failover-id: refused because the other members have a quorum") {
+		t.Errorf("the start wasn't refused:\n%s", tail)
 	}
 }

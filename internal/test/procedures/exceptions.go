@@ -33,6 +33,6 @@ var (
 	}
 	leftoverForce = &exception{
 		prevents: "A forgotten `--force-new-cluster` would split the cluster at each restart, and drop the writes that the member missed.",
-		wayOut:   "Start the member once without the flag, then with it.",
+		wayOut:   "Start the member once without the flag, then with it. An agent passes a new `--force-failover-id`.",
 	}
 )

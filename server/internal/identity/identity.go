@@ -43,7 +43,7 @@ func (f Finder) Prepare(fs disk.FS) (recovery.Settings, error) {
 		URLs: settings.URLStrings(set.AdvertisePeer), Others: set.OtherPeerURLs, Listed: set.PeerURLs,
 		ClientURLs: settings.URLStrings(set.AdvertiseClient),
 		Existing:   set.Existing, Force: set.ForceNewCluster, NeverRejoin: set.Rejoin == settings.RejoinNever,
-		LearnersMax: set.MaxLearners, RejoinPauses: set.Seams.RejoinPauses,
+		FailoverID: set.ForceFailoverID, LearnersMax: set.MaxLearners, RejoinPauses: set.Seams.RejoinPauses,
 	}, err
 }
 

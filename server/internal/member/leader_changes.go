@@ -64,7 +64,7 @@ func (m *Member) observedCause(out *replica.Output) (cause reason.LeaderCause) {
 	for _, ev := range out.Trace {
 		switch ev.Kind {
 		case raft.EventTransferStarted:
-			m.driver.leaders.handOver = m.transferCause(out.HandOver)
+			m.driver.leaders.handOver = m.transferCause(ev.Reason, out.HandOver)
 		case raft.EventTransferAborted:
 			if ev.Reason != raft.ReasonLeaderChanged {
 				m.driver.leaders.handOver = ""
@@ -86,8 +86,10 @@ var roleCauses = map[raft.Reason]reason.LeaderCause{
 	raft.ReasonRemoved:         reason.LeaderRemoval,
 }
 
-func (m *Member) transferCause(own replica.HandOverReason) reason.LeaderCause {
+func (m *Member) transferCause(why raft.Reason, own replica.HandOverReason) reason.LeaderCause {
 	switch {
+	case why == raft.ReasonPriority:
+		return reason.LeaderPriority
 	case own != replica.HandOverNone:
 		return reason.LeaderCause(own.String())
 	case m.leaving.Load():

@@ -88,6 +88,8 @@ type Config struct {
 	MaxLearners         int
 	LearnerWatch        bool
 	ForceNewCluster     bool
+	ForceFailoverID     string
+	LeaderPriority      int
 	Rejoin              string
 	PeerRelay           bool
 	VouchPeerURL        string

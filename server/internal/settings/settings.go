@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
@@ -76,7 +77,7 @@ const (
 // network. Errors name the flag and say what to change.
 func Check(c Config) (*Settings, error) {
 	s := &Settings{Config: c}
-	for _, step := range []func() error{s.harden, s.checkTimes, s.checkLimits, s.parseURLs, s.parseTLS, s.parseCluster, s.parseLog, s.parseGates, s.parseCompaction, s.parseBatching} {
+	for _, step := range []func() error{s.harden, s.checkTimes, s.checkLimits, s.checkFailover, s.parseURLs, s.parseTLS, s.parseCluster, s.parseLog, s.parseGates, s.parseCompaction, s.parseBatching} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -205,6 +206,24 @@ func (s *Settings) parseURLs() (err error) {
 		}
 	}
 	return s.checkVouch()
+}
+
+// The limits on --leader-priority and --force-failover-id.
+const (
+	leaderPriorityMax  = 1_000_000
+	failoverIDBytesMax = 256
+)
+
+// checkFailover checks the settings that choose the next leader or force a cluster. JSON would change an ID that
+// isn't valid UTF-8, and that ID would then force at every start.
+func (s *Settings) checkFailover() error {
+	switch {
+	case s.LeaderPriority < -leaderPriorityMax || s.LeaderPriority > leaderPriorityMax:
+		return fmt.Errorf("--leader-priority=%d is out of range; use a number from -%d to %[2]d", s.LeaderPriority, leaderPriorityMax)
+	case len(s.ForceFailoverID) > failoverIDBytesMax || !utf8.ValidString(s.ForceFailoverID):
+		return fmt.Errorf("--force-failover-id is longer than %d bytes or isn't UTF-8 text; use a value such as a UUID or the time of the failover", failoverIDBytesMax)
+	}
+	return nil
 }
 
 // checkVouch makes the operator name the address, so that the flag has no effect on a copy elsewhere.
