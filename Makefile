@@ -320,7 +320,7 @@ mutants-generated: ## mutation testing with mechanical bugs: dropped syncs, igno
 labs: ## grade the production code, the empty workspace and wrong solutions in every lab; try sim --bug (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v ./course/internal/lab -labs
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestSimBugOutsideCheckout ./sim/simcmd -labs
-	$(GO) test -vet=off -count=1 -timeout 0 -v -run 'TestRaftLabEndToEnd|TestStoreInGo' ./course -labs
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run 'TestRaftLabEndToEnd|TestServiceInGo|TestStoreInGo' ./course -labs
 
 protocols: ## try sim init and --protocol outside the checkout (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestProtocolOutsideCheckout ./sim/simcmd -labs

@@ -18,9 +18,10 @@ import (
 
 const labHelp = `Write parts of Raft, the WAL and the MVCC store yourself. A lab removes a few functions
 from Holdfast's code. The simulator then tests your versions in a whole cluster, under
-faults, and the explorer shows each failure step by step. In the lab "raft" you write a
-whole Raft from the paper, and in the lab "store" a storage engine that survives power cuts,
-each in five stages and in any language.
+faults, and the explorer shows each failure step by step. In the lab "service" you write
+exactly-once requests on a replicated log, in the lab "raft" a whole Raft from the paper, and
+in the lab "store" a storage engine that survives power cuts, each in five stages and in any
+language.
 
 Grading Go code needs Go, but no checkout. docs/lab/teaching.md has a syllabus.`
 
@@ -30,6 +31,7 @@ func newLab(sources *rebuild.Tree) *cobra.Command {
 		Example: `  holdfast lab list
   holdfast lab start vote my-vote
   holdfast lab grade my-vote
+  holdfast lab start service my-service
   holdfast lab start raft my-raft
   holdfast lab start raft py-raft --language python
   holdfast lab grade my-raft --stage election
@@ -76,10 +78,10 @@ func newLabStart(sources *rebuild.Tree) *cobra.Command {
 which functions are left to write. DIR must be empty or absent; no file is ever replaced.
 DIR defaults to my-NAME.
 
-The labs "raft" and "store" can be solved in any language, without Go. --language python
-writes a skeleton, as does --language javascript for "raft". For any other language, such as
-java or rust, the workspace has the handout, the specification of the JSON lines that your
-program exchanges with the simulator, and a protocol.json that says how to build and run
+The labs "service", "raft" and "store" can be solved in any language, without Go. --language
+python writes a skeleton, as does --language javascript for "raft". For any other language,
+such as java or rust, the workspace has the handout, the specification of the JSON lines that
+your program exchanges with the simulator, and a protocol.json that says how to build and run
 the program.`,
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
 			if len(args) > 0 {
@@ -92,7 +94,7 @@ the program.`,
 		},
 	}
 	printer := addLabOutput(c)
-	language := c.Flags().String("language", "go", "labs raft and store: the language of your solution")
+	language := c.Flags().String("language", "go", "labs service, raft and store: the language of your solution")
 	c.RunE = cli.Run(func(_ *cobra.Command, args []string) error {
 		p, err := printer()
 		if err != nil {
@@ -112,12 +114,16 @@ func startWorkspace(p *cli.Printer, sources *rebuild.Tree, l *lab.Lab, dir, lang
 	switch {
 	case language == "go":
 		err = l.Start(sources.Files, dir)
-	case l == lab.Store:
-		if file, err = lab.StartStore(sources.Files, language, dir); file == external.ManifestFile {
+	case l == lab.Store || l == lab.Service:
+		start := lab.StartStore
+		if l == lab.Service {
+			start = lab.StartService
+		}
+		if file, err = start(sources.Files, language, dir); file == external.ManifestFile {
 			note = fmt.Sprintf("Only go and python have skeletons. For %q, follow %s.\n", language, filepath.Join(dir, lab.SpecificationFile))
 		}
 	case l != lab.Raft:
-		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s replaces functions of Holdfast, so its language is Go; omit --language, or choose the lab raft or store", l.Name))
+		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s replaces functions of Holdfast, so its language is Go; omit --language, or choose the lab service, raft or store", l.Name))
 	default:
 		if file, err = lab.StartProgram(sources.Files, language, dir); file == external.ManifestFile {
 			note = fmt.Sprintf("Only python and javascript have skeletons. For %q, follow %s.\n", language, filepath.Join(dir, lab.SpecificationFile))

@@ -38,6 +38,9 @@ The lab "store" is scored in the same way, from the Go files in DIR/mystore. --s
 its workloads and faults. --pictures draws each failure's disk operations, and the plots of
 the stage group-commit.
 
+The lab "service" is scored in the same way, from the Go files in DIR/myservice. --seed changes
+its operations and faults. --raft replaces the reference Raft with your own.
+
 A run fails if it takes 20 s of CPU time, needs more memory than --memory-mib, or stalls for
 5 s. After two such runs, the remaining checks are skipped. Concurrent checks share that
 memory; a check that needs more than its share runs again alone. The code runs with your
@@ -45,7 +48,8 @@ permissions.
 
 If DIR has a protocol.json instead, the grader builds and runs that program, and needs no Go.
 A call may then compute or block for 10 s, and a check may take 10 minutes of CPU time. In the
-lab "raft", the checks search-* and random-* have smaller budgets, which the grade states.
+lab "raft", the checks search-* and random-* have smaller budgets, as have most checks of the
+lab "service". The grade states those budgets.
 
 --junit and --gradescope also write the grade for other programs. Their files are valid from
 the start, and are replaced after each check. If grading ends early, for example at --timeout,
@@ -75,6 +79,7 @@ type labGradeFlags struct {
 	explore  bool
 	reports  reportFiles
 	pictures pictureDir
+	raft     ownRaft
 
 	memoryMiB int
 	timeout   time.Duration
@@ -85,9 +90,10 @@ func newLabGrade(sources *rebuild.Tree) *cobra.Command {
 	c := &cobra.Command{Use: "grade DIR", Short: "Test a solution in the simulator, and print its score", Long: labGradeHelp, Args: cli.ExactArgs(1)}
 	printer := addLabOutput(c)
 	c.Flags().StringVar(&f.check, "check", "", "run only this check, or the checks that match a pattern such as 'random-*'; the others count as not passed")
-	c.Flags().StringVar(&f.stage, "stage", "", "run only this stage (lab raft: "+strings.Join(lab.Raft.Stages, ", ")+"; lab store: "+strings.Join(lab.Store.Stages, ", ")+")")
+	c.Flags().StringVar(&f.stage, "stage", "", "run only this stage (lab service: "+strings.Join(lab.Service.Stages, ", ")+"; lab raft: "+strings.Join(lab.Raft.Stages, ", ")+"; lab store: "+strings.Join(lab.Store.Stages, ", ")+")")
 	c.Flags().StringVar((*string)(&f.pictures), "pictures", "", "lab store: also write each failure and plot to `DIR` as CHECK.svg")
 	addLabSeed(c, &f.seed)
+	f.raft.addFlag(c)
 	c.Flags().BoolVar(&f.explore, "explore", true, "on a terminal, show the shortest failure in the explorer")
 	c.Flags().IntVar(&f.memoryMiB, "memory-mib", lab.MemoryMiBDefault, "the memory of all concurrent checks together, without the compiler")
 	c.Flags().DurationVar(&f.timeout, "timeout", 0, "stop after this real time, which includes the build, and report the finished checks; 0 means no limit")
@@ -127,6 +133,9 @@ func (f *labGradeFlags) selectChecks(dir string) (*lab.Workspace, []lab.Check, e
 		checks, err = w.Lab.OfStage(f.stage, checks)
 	}
 	if err == nil {
+		err = f.raft.applyTo(w)
+	}
+	if err == nil {
 		err = f.pictures.prepare(w.Lab, checks)
 	}
 	return w, checks, err
@@ -139,7 +148,7 @@ func openLab(dir, name string, seed uint32) (*lab.Workspace, []lab.Check, error)
 		return nil, nil, cli.ExitWith(cli.ExitUsage, err)
 	}
 	if w.Seed = seed; seed != 0 && w.Lab.Stages == nil {
-		return nil, nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s has fixed seeds; omit --seed, which is for the labs raft and store", w.Lab.Name))
+		return nil, nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s has fixed seeds; omit --seed, which is for the labs service, raft and store", w.Lab.Name))
 	}
 	matching := slices.DeleteFunc(w.Lab.Checks(), func(c lab.Check) bool {
 		matches, _ := path.Match(cmp.Or(name, "*"), c.Name) // a malformed pattern is reported as an unknown name
@@ -322,21 +331,29 @@ func labCommand(verb string, w *lab.Workspace, check string) string {
 	if w.Seed != 0 {
 		command += fmt.Sprintf(" --seed %d", w.Seed)
 	}
+	if w.OwnRaft != nil {
+		command += " --raft " + cli.Quoted(w.OwnRaft.Dir)
+	}
 	return command
 }
 
 func newLabExplore(sources *rebuild.Tree) *cobra.Command {
 	f := &exploreFlags{sources: sources}
 	var seed uint32
+	var raft ownRaft
 	c := &cobra.Command{
 		Use: "explore DIR CHECK", Short: "Step through one check of a lab, run on your code", Args: cli.ExactArgs(2),
 		Long: `Open one check of a lab in the explorer. Every run on the page uses the lab's file in DIR,
 as it was when the command started. In the lab "raft", the page shows the check's shortest
 failure, and CHECK may also be a scenario file. In the lab "store", the page is a picture of
-the check's shortest failure, or its plot.`,
+the check's shortest failure, or its plot. In the lab "service", the page shows the check's
+failure, or else its first run, and takes no actions.`,
 		RunE: cli.Run(func(c *cobra.Command, args []string) error {
 			w, check, err := openLabRun(args[0], args[1], seed)
 			if err != nil {
+				return err
+			}
+			if err := raft.applyTo(w); err != nil {
 				return err
 			}
 			if check.Run.Unit != "" {
@@ -353,6 +370,7 @@ the check's shortest failure, or its plot.`,
 		}),
 	}
 	addLabSeed(c, &seed)
+	raft.addFlag(c)
 	f.addPage(c.Flags())
 	return c
 }
@@ -364,6 +382,8 @@ func (f *exploreFlags) showLab(ctx context.Context, c *cobra.Command, b *lab.Bui
 		return f.showStageCheck(ctx, c, b, check)
 	case lab.Store:
 		return f.showStoreCheck(ctx, c, b, check)
+	case lab.Service:
+		return f.showServiceCheck(ctx, c, b, check)
 	}
 	outcome, err := b.Runner.Judge(ctx, check.Run)
 	if err != nil {

@@ -25,7 +25,7 @@ import (
 // This file has the parts of "holdfast lab" that only the labs with stages use.
 
 func addLabSeed(c *cobra.Command, seed *uint32) {
-	c.Flags().Uint32Var(seed, "seed", 0, "labs raft and store: use set `N` of seeds for the random runs; no two sets share a seed")
+	c.Flags().Uint32Var(seed, "seed", 0, "labs service, raft and store: use set `N` of seeds for the random runs; no two sets share a seed")
 }
 
 // traceAfterSteps is the number of lines that show the last call, after the steps of a failure.
@@ -38,7 +38,9 @@ func (g labGrade) stageSummary() string {
 	if f := g.StageFailure(); f != nil {
 		describeStageFailure(&text, f)
 		trace := f.Trace
-		if len(f.Steps) == 0 || f.Invariant == harness.CheckScenario || f.Verdict == sim.Stuck.String() {
+		if f.Run != "" && len(f.Steps) > 0 {
+			trace = nil // the steps end with the failure
+		} else if len(f.Steps) == 0 || f.Invariant == harness.CheckScenario || f.Verdict == sim.Stuck.String() {
 			writeIndented(&text, "\nThe shortest scenario found:\n", withoutHarms(f.Scenario))
 		} else {
 			trace = trace[max(0, len(trace)-traceAfterSteps):]
@@ -202,11 +204,16 @@ DIR/myraft/replay_test.go, and debug TestReplay. For another language, the file 
 program's input lines: pass it on stdin, or run python3 raft.py --replay FILE [--break CALL].
 
 In the lab "store", print the calls and disk operations of the check's shortest failure, and
-the last 200 lines that your code printed.`
+the last 200 lines that your code printed. The check latency also shows its slowest commit.
+
+In the lab "service", print the operations, messages, entries and faults of the check's
+failure, or else of its first run, and the last 200 lines that your code printed.`
 
 func newLabTrace(sources *rebuild.Tree) *cobra.Command {
-	c := &cobra.Command{Use: "trace DIR CHECK", Short: `Print every event of one check of the lab "raft" or "store"`, Long: labTraceHelp, Args: cli.ExactArgs(2)}
+	c := &cobra.Command{Use: "trace DIR CHECK", Short: `Print every event of one check of the lab "service", "raft" or "store"`, Long: labTraceHelp, Args: cli.ExactArgs(2)}
 	var seed uint32
+	var raft ownRaft
+	raft.addFlag(c)
 	var debugging traceFlags
 	debugging.addFlags(c.Flags())
 	addLabSeed(c, &seed)
@@ -222,6 +229,9 @@ func newLabTrace(sources *rebuild.Tree) *cobra.Command {
 		}
 		if w.Lab.Stages == nil {
 			return cli.ExitWith(cli.ExitUsage, fmt.Errorf(`lab %s has no traces; use "holdfast lab explore"`, w.Lab.Name))
+		}
+		if err := raft.applyTo(w); err != nil {
+			return err
 		}
 		return traceLab(c, p, sources, w, check, debugging)
 	})
@@ -241,6 +251,9 @@ func traceLab(c *cobra.Command, p *cli.Printer, sources *rebuild.Tree, w *lab.Wo
 	defer b.Close()
 	if w.Lab == lab.Store {
 		return traceStore(ctx, p, b, check)
+	}
+	if w.Lab == lab.Service {
+		return traceService(ctx, p, b, check)
 	}
 	b.KeepCalls = f.calls != ""
 	r, err := replayLab(ctx, b, check)

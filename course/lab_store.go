@@ -42,6 +42,16 @@ func describePlots(w io.Writer, results ...lab.Result) {
 	}
 }
 
+// describeSlowestCommit writes nothing unless the result has a plot of latency.
+func describeSlowestCommit(w io.Writer, r *lab.Result) {
+	if r.Plot == nil || r.Plot.Slowest == nil {
+		return
+	}
+	s := r.Plot.Slowest
+	heading := fmt.Sprintf("\nThe slowest commit took %.2f ms, at %d writes/s:\n", s.Millis, s.Rate)
+	writeIndented(w, heading, strings.Join(store.Lines(s.Sequence), "\n"))
+}
+
 // pictureOf returns nil for a result with neither a sequence nor a plot.
 func pictureOf(r lab.Result) ([]byte, error) {
 	switch {
@@ -116,6 +126,7 @@ func traceStore(ctx context.Context, p *cli.Printer, b *lab.Build, check lab.Che
 		return err
 	}
 	var text strings.Builder
+	describeSlowestCommit(&text, &r)
 	if describePlots(&text, r); r.Verdict == lab.Passed {
 		return p.Print(r, "%s%s passed\n", &text, check.Name)
 	}

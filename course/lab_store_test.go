@@ -58,10 +58,14 @@ func TestStoreInPython(t *testing.T) {
 		t.Errorf("two syncs take %.1f times as long as the WAL's one sync", ratio)
 	}
 	fileWith(t, "out/latency.svg", "your engine")
+	if s := p.Slowest; s.Millis < p.Engine[0] || s.Sequence[0].Kind != store.RowCall || s.Sequence[len(s.Sequence)-1].Kind != store.RowResult {
+		t.Errorf("the slowest commit is faster than the mean, or is not one whole call: %+v", s)
+	}
+	labProgram.Expect(t, "lab trace my-store latency", 0, "The slowest commit took", "acknowledged: write")
 	writeLabFile(t, "out/sizes.svg", "my drawing")
 	labProgram.Expect(t, "lab grade my-store --pictures out", cli.ExitUsage, "not an earlier picture")
 	writeLabFile(t, "my-store/protocol.json", `{"lab": "vote", "run": ["x"]}`)
-	labProgram.Expect(t, "lab grade my-store", cli.ExitUsage, `use "raft" or "store"`)
+	labProgram.Expect(t, "lab grade my-store", cli.ExitUsage, `"raft" or "store"`)
 }
 
 func servedPicture(t *testing.T, check string) string {

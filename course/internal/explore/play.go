@@ -74,6 +74,8 @@ type Implementation struct {
 	Name     string `json:"name"`
 	View     bool   `json:"view"`
 	Campaign bool   `json:"campaign"`
+	// Recorded is set if the server can't repeat the run with the reader's actions.
+	Recorded bool `json:"recorded,omitempty"`
 }
 
 // Failure is the first check that failed.

@@ -58,3 +58,16 @@ func (s *Server) orSolution(answer answerer) answerer {
 		return s.custom(r.Context(), q)
 	}
 }
+
+// NewRecordedServer returns a server that shows one run of a Raft of package consensus, which the reader can't change.
+func NewRecordedServer(sources *rebuild.Tree, a *Answer) *Server {
+	s := NewServer(sources)
+	a.Protocol = &Implementation{Name: "recorded", View: true, Recorded: true}
+	s.custom = func(_ context.Context, q *Request) (*Answer, error) {
+		if q.Seed != 1 || len(q.Do) > 0 {
+			return nil, errors.New(`this explorer shows only one run; for another run, start "holdfast lab explore" with another check or --seed`)
+		}
+		return a, nil
+	}
+	return s
+}

@@ -27,6 +27,8 @@ type Build struct {
 	temp    string
 	// program is nil for Go. Otherwise Runner is "".
 	program *external.Program
+	// raftProgram is the program of OwnRaft, or nil.
+	raftProgram *external.Program
 	// cause is the result of suspect.
 	cause string
 	// memory is locked for reading by a check with a share of the memory, and for writing by a check with all of it.
@@ -73,7 +75,11 @@ func (w *Workspace) Build(ctx context.Context, tree *rebuild.Tree) (*Build, erro
 
 func (w *Workspace) changedFiles(sources fs.FS) (map[string][]byte, error) {
 	if w.Lab.Stages != nil {
-		return w.packageFiles()
+		files, err := w.packageFiles()
+		if err == nil && w.OwnRaft != nil {
+			err = w.addOwnRaft(files)
+		}
+		return files, err
 	}
 	s, err := w.Lab.strip(sources)
 	if err != nil {
@@ -102,6 +108,9 @@ func (b *Build) Close() error {
 	if b.program != nil {
 		b.program.Close()
 	}
+	if b.raftProgram != nil {
+		b.raftProgram.Close()
+	}
 	return os.RemoveAll(b.temp)
 }
 
@@ -113,6 +122,9 @@ func (w *Workspace) explain(err error) error {
 	}
 	if strings.Contains(failed.Output, path.Base(linkFile)) {
 		return &CompileError{w.Lab.unlinked}
+	}
+	if strings.Contains(failed.Output, path.Base(ownRaftLinkFile)) {
+		return &CompileError{Raft.unlinked}
 	}
 	ofPackage := regexp.MustCompile(`(?m)^# ` + regexp.QuoteMeta(checkout.ModulePath) + `/(?s:.*)\.go:\d+`)
 	if !ofPackage.MatchString(failed.Output) && !w.mentioned(failed.Output) && !strings.Contains(failed.Output, "import cycle") {
@@ -137,6 +149,9 @@ var position = regexp.MustCompile(`^(?:.*?[/\\\t])??(\w+)[/\\]([\w.-]+\.go:\d+)(
 // empty unless the position is in the lab's package.
 func (w *Workspace) locate(line string) (place, rest string) {
 	m := position.FindStringSubmatch(line)
+	if m != nil && w.OwnRaft != nil && m[1] == Raft.Package {
+		return w.OwnRaft.locate(line)
+	}
 	if m == nil || m[1] != w.Lab.Package {
 		return "", ""
 	}

@@ -13,5 +13,6 @@
 //
 // The lab [Raft] differs: the student writes a whole package against sim/consensus (raft.go), and package stage has the
 // checks. Its wrong solutions are edits of the short Raft, in raft_mistakes_test.go. The lab [Store] is alike
-// (store.go), with package engine, the checks of package store, and solutions in testdata.
+// (store.go), with package engine, the checks of package store, and solutions in testdata. So is the lab [Service]
+// (service.go), with package service and the checks of package cluster.
 package lab

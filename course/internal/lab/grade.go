@@ -7,10 +7,12 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-db/holdfast/course/internal/lab/cluster"
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
 	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim"
 )
 
 // FullMarks is the score of a solution that passes every check.
@@ -58,12 +60,17 @@ type Result struct {
 	// In the lab "store", Sequence has the calls and disk operations of a failure, and Plot has a measurement.
 	Sequence []store.Row `json:"sequence,omitempty"`
 	Plot     *store.Plot `json:"plot,omitempty"`
+	// In the lab "service", Run describes the run that Steps, Trace and film are from.
+	Run  string `json:"run,omitempty"`
+	film *sim.Film
 	// Calls is the file that repeats the calls of a replay, if Build.KeepCalls is set.
 	Calls string `json:"-"`
 }
 
 // canShow reports whether "holdfast lab explore" can show a check of a stage.
-func (r *Result) canShow() bool { return r.Scenario != "" || r.Sequence != nil || r.Plot != nil }
+func (r *Result) canShow() bool {
+	return r.Scenario != "" || r.Run != "" || r.Sequence != nil || r.Plot != nil
+}
 
 // Report is a grade.
 type Report struct {
@@ -141,6 +148,8 @@ func (w *Workspace) Report(results []Result) *Report {
 	r := w.Lab.Report(results)
 	if r.Seed = w.Seed; w.External && w.Lab == Raft {
 		r.Budgets = stage.ExternalBudgets
+	} else if w.External && w.Lab == Service {
+		r.Budgets = cluster.ExternalBudgets
 	}
 	return r
 }
@@ -195,17 +204,15 @@ func (b *Build) attempt(ctx context.Context, c Check) (Result, error) {
 	judge := b.judge
 	if b.Lab == Store {
 		judge = b.judgeStore
+	} else if b.Lab == Service {
+		judge = b.judgeService
 	} else if c.Stage != "" {
 		judge = b.judgeStageCheck
 	}
 	result, err := judge(ctx, c)
 	var aborted *rebuild.Aborted
 	if errors.As(err, &aborted) {
-		r := Result{Name: c.Name, Verdict: Exited, Reason: aborted.Reason, Stack: b.stack(aborted.Stacks), Output: lastLines(aborted.Output)}
-		if aborted.Limit {
-			r.Verdict = Limit
-		}
-		return r, nil
+		return b.aborted(c, aborted), nil
 	}
 	return result, err
 }
@@ -227,19 +234,9 @@ func (b *Build) judge(ctx context.Context, c Check) (Result, error) {
 }
 
 const (
-	framesMax    = 4
 	linesMax     = 10
 	lineBytesMax = 300
 )
-
-func (b *Build) stack(trace string) (places []string) {
-	for line := range strings.SplitSeq(trace, "\n") {
-		if place, _ := b.locate(line); place != "" && len(places) < framesMax {
-			places = append(places, place)
-		}
-	}
-	return places
-}
 
 func lastLines(output string) []string { return lastLinesOf(output, linesMax) }
 

@@ -42,7 +42,7 @@ type Lab struct {
 var clusterSeeds = []uint64{1, 2, 3, 4, 5, 6, 7, 9}
 
 // All lists the labs in the order of their difficulty.
-var All = append(slices.Clip(Labs), Raft, Store)
+var All = slices.SortedStableFunc(slices.Values(append(slices.Clip(Labs), Service, Raft, Store)), func(a, b *Lab) int { return a.Level - b.Level })
 
 // Labs lists the labs that replace functions of Holdfast.
 var Labs = []*Lab{
@@ -137,6 +137,8 @@ type Check struct {
 	Run   rebuild.Run
 	Stage string // if set, Run is empty, and package stage or store has the check
 	whole bool   // see store.Job
+	// filmed asks for the film of a check of the lab "service".
+	filmed bool
 }
 
 // Checks returns the lab's scenarios, then its unit checks, then its seeds.
@@ -146,6 +148,8 @@ func (l *Lab) Checks() (list []Check) {
 		return stageChecks()
 	case Store:
 		return storeChecks()
+	case Service:
+		return serviceChecks()
 	}
 	for _, name := range l.scenarios {
 		text := embedded("scenarios/" + name + ".txt")
@@ -181,6 +185,8 @@ func (l *Lab) Handout() string {
 		return raftHandout()
 	case Store:
 		return storeHandout("go")
+	case Service:
+		return serviceHandout("go")
 	}
 	var checks strings.Builder
 	for _, c := range l.Checks() {

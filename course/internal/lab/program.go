@@ -88,13 +88,26 @@ func programHandout(start string) string {
 }
 
 func (w *Workspace) buildProgram(ctx context.Context) (*Build, error) {
+	program, err := w.openProgram(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b := &Build{Workspace: w, program: program}
+	if w.OwnRaft == nil {
+		return b, nil
+	}
+	if b.raftProgram, err = w.OwnRaft.openProgram(ctx); err != nil {
+		return nil, errors.Join(err, b.Close())
+	}
+	return b, nil
+}
+
+func (w *Workspace) openProgram(ctx context.Context) (*external.Program, error) {
 	program, err := external.Open(ctx, w.Dir)
 	if invalid := new(external.InvalidError); errors.As(err, &invalid) {
 		return nil, &CompileError{invalid.Text}
-	} else if err != nil {
-		return nil, err
 	}
-	return &Build{Workspace: w, program: program}, nil
+	return program, err
 }
 
 // Protocol returns the student's program, if the workspace is External.

@@ -108,6 +108,7 @@ func (w *Workspace) packageFiles() (map[string][]byte, error) {
 			return nil, err
 		}
 	}
+	w.Lab.traceExits(files)
 	return files, nil
 }
 

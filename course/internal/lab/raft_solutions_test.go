@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
-var seedSets = flag.Uint("seed-sets", 3, "with -labs: the sets of seeds with which each solution of the lab raft is graded")
+var seedSets = flag.Uint("seed-sets", 3, "with -labs: the sets of seeds with which each solution of a lab with stages is graded")
 
 var onlySolutions = flag.String("solutions", "", "with -labs: compile and grade only the solutions of the lab raft whose names match this `regexp`")
 

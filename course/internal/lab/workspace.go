@@ -31,6 +31,8 @@ type Workspace struct {
 	External bool
 	// MemoryMiB is the memory of all concurrent checks together; 0 means MemoryMiBDefault.
 	MemoryMiB int
+	// OwnRaft, if not nil, replaces the reference Raft in the lab "service".
+	OwnRaft *Workspace
 }
 
 // ErrNotEmpty means that Start would have to write among existing files.
@@ -84,6 +86,9 @@ func (l *Lab) workspaceFiles(sources fs.FS) (map[string][]byte, error) {
 		return raftWorkspace(sources)
 	case Store:
 		files, _, err := storeWorkspace(sources, "go")
+		return files, err
+	case Service:
+		files, _, err := serviceWorkspace(sources, "go")
 		return files, err
 	}
 	s, err := l.strip(sources)
@@ -160,7 +165,7 @@ func openProgram(dir string) (*Workspace, error) {
 	name := cmp.Or(external.LabOf(dir), Raft.Name)
 	l, err := Find(name)
 	if err != nil || l.Stages == nil {
-		return nil, fmt.Errorf(`%s: "lab" is %.40q; use "raft" or "store"`, filepath.Join(dir, external.ManifestFile), name)
+		return nil, fmt.Errorf(`%s: "lab" is %.40q; use "service", "raft" or "store"`, filepath.Join(dir, external.ManifestFile), name)
 	}
 	return &Workspace{Lab: l, Dir: dir, External: true}, nil
 }

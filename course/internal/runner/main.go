@@ -1,6 +1,6 @@
 // Command runner performs one job of a rebuild.Runner. It links the simulator without the server, which keeps builds fast.
 //
-//	runner judge|film|shrink|stage|store RESULT-FILE < request.json
+//	runner judge|film|shrink|stage|store|service RESULT-FILE < request.json
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/course/engine"
 	"github.com/holdfast-db/holdfast/course/internal/explore"
+	"github.com/holdfast-db/holdfast/course/internal/lab/cluster"
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
 	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
@@ -24,9 +25,12 @@ import (
 // openStore is set by a file that the build of the lab "store" adds.
 var openStore engine.Open
 
+// service is set by a file that the build of the lab "service" adds.
+var service cluster.Solution
+
 func main() {
 	if len(os.Args) != 3 {
-		log.Fatal("usage: runner judge|film|shrink|stage|store RESULT-FILE")
+		log.Fatal("usage: runner judge|film|shrink|stage|store|service RESULT-FILE")
 	}
 	debug.SetGCPercent(400) // a run allocates much and keeps little
 	value, err := perform(os.Args[1], json.NewDecoder(os.Stdin))
@@ -53,6 +57,9 @@ func perform(job string, input *json.Decoder) (any, error) {
 	}
 	if job == "stage" {
 		return performStage(input)
+	}
+	if job == "service" {
+		return performService(input)
 	}
 	if job == "store" {
 		var request store.Job
@@ -93,6 +100,21 @@ func performStage(input *json.Decoder) (any, error) {
 		return nil, err
 	}
 	return job.Perform(p)
+}
+
+func performService(input *json.Decoder) (any, error) {
+	var job cluster.Job
+	if err := input.Decode(&job); err != nil {
+		return nil, err
+	}
+	if !job.OwnRaft {
+		return job.Perform(service, cluster.Reference)
+	}
+	p, err := protocols.Find(stage.ProtocolName)
+	if err != nil {
+		return nil, err
+	}
+	return job.Perform(service, p)
 }
 
 func judgeUnit(c unit.Check) (o rebuild.Outcome) {

@@ -8,7 +8,7 @@
 //	node.go      the calls of a consensus.Node as lines
 //	features.go  the optional methods of that Node
 //	reply.go     the parser of replies
-//	dialog.go    the use of a process for other calls, in the lab "store"
+//	dialog.go    the use of a process for other calls, in the labs "store" and "service"
 //	canonical.go the one text of equal messages and records
 package external
 

@@ -138,7 +138,7 @@ func (s *session) describe(err error, line []byte, stderr string) *remote.Fault 
 	if f.Text += "\nlast input: " + s.LastInput(); line != nil {
 		f.Text += "\noutput:     " + excerpt(string(line))
 	}
-	for _, text := range ends(lines(stderr)) {
+	for _, text := range lastWords(lines(stderr)) {
 		f.Text += "\nstderr:     " + text
 	}
 	return f
@@ -176,9 +176,18 @@ func lines(stderr string) (list []string) {
 	return list
 }
 
+// lastWords shortens the lines of a failed call. Python's traceback has room of its own, after any printed lines.
+func lastWords(list []string) []string {
+	const printedKept, tracebackKept = 10, 50
+	i := slices.Index(list, "Traceback (most recent call last):")
+	if i < 0 {
+		i = len(list)
+	}
+	return slices.Concat(ends(list[:i], printedKept), ends(list[i:], tracebackKept))
+}
+
 // ends keeps the first and the last lines, because languages differ in where a stack trace has its message.
-func ends(list []string) []string {
-	const kept = 10
+func ends(list []string, kept int) []string {
 	if len(list) <= 2*kept+1 {
 		return list
 	}

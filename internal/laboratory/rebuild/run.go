@@ -87,6 +87,11 @@ func (r Runner) Store(ctx context.Context, job, outcome any) (output string, err
 	return r.call(ctx, "store", judgeCPU, job, outcome)
 }
 
+// Service is Stage for a cluster.Job.
+func (r Runner) Service(ctx context.Context, job, outcome any) (output string, err error) {
+	return r.call(ctx, "service", judgeCPU, job, outcome)
+}
+
 // Shrink returns a scenario with the faults that a failing seed needs.
 func (r Runner) Shrink(ctx context.Context, run Run) (scenario string, err error) {
 	_, err = r.call(ctx, "shrink", shrinkCPU, run, &scenario)

@@ -51,8 +51,8 @@ export class Film {
     this.random = Boolean(request.seed) || /^\s*swarm\b/m.test(run.text || "");
     /** The run is of a protocol without a view. The logs then hold the applied commands, and there are no terms or roles. */
     this.viewless = run.protocol?.view === false;
-    /** The scenario performs every delivery and timeout itself, as a search's counterexample does, so the user can't act. */
-    this.manual = /^\s*manual\b/m.test(run.text || "");
+    /** The scenario performs every delivery and timeout itself, as a search's counterexample does, or the run is a recording. The user can't act. */
+    this.manual = /^\s*manual\b/m.test(run.text || "") || Boolean(run.protocol?.recorded);
     this.timers = Map.groupBy(film.timers || [], (t) => t.node);
     /** @type {Map<number, Member[]>} by member, in order of time */
     this.lives = new Map();

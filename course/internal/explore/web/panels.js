@@ -65,7 +65,7 @@ export class Panels {
     const view = [chosen, scripted?.what].find((name) => tabs.some((t) => t.name === name)) || "logs", stores = storage.some((t) => t.name === view);
     const node = (thing && "node" in thing ? thing.node : scripted?.node) || leaderOf(cluster)?.node || cluster[0]?.node || 1;
     const members = cluster.map((m) => button(`of-${m.node}`, () => this.actions.select({kind: "member", node: m.node}), {"aria-pressed": String(m.node === node)}, `n${m.node}`));
-    const save = film.request.sandbox || film.request.acts || film.request.text || film.manual ? [button("save", () => this.#save(), {id: "save"}, "Save scenario")] : [];
+    const save = film.request.sandbox || film.request.acts || film.request.text || film.manual && film.run.text ? [button("save", () => this.#save(), {id: "save"}, "Save scenario")] : [];
     update($("tabs"), [...tabs.map((t) => button(`tab-${t.name}`, () => this.actions.view(t.name), {"aria-pressed": String(t.name === view)}, t.label)),
       el("span", {"data-group": true}, ...stores ? members : save)]);
     document.body.classList.toggle("storage", stores);

@@ -115,7 +115,7 @@
  * @property {boolean} [more] the run goes on after the film
  * @property {string} verdict
  * @property {string} summary
- * @property {{name: string, view: boolean, campaign: boolean}} [protocol] the protocol that replaces Holdfast's member
+ * @property {{name: string, view: boolean, campaign: boolean, recorded?: boolean}} [protocol] the protocol that replaces Holdfast's member
  * @property {{at: number, node?: number, check: string, text: string}} [failure]
  * @property {string} command
  * @property {Film} film

@@ -30,6 +30,15 @@ type Plot struct {
 	WAL      []float64 `json:"holdfast_wal"`
 	// Limits has 0 for a rate without a limit.
 	Limits []float64 `json:"limits"`
+	// Slowest is set in a plot of latency.
+	Slowest *SlowCommit `json:"slowest_commit,omitempty"`
+}
+
+// SlowCommit is the Commit that took the longest time, at any rate.
+type SlowCommit struct {
+	Rate     int     `json:"writes_per_second"`
+	Millis   float64 `json:"ms"`
+	Sequence []Row   `json:"sequence"`
 }
 
 func (p *Plot) describe(i int) string {
@@ -51,7 +60,22 @@ func (c *clock) sync(blocks int) {
 	}
 }
 
-type measurement struct{ syncsPerWrite, latencyMillis float64 }
+type measurement struct {
+	syncsPerWrite, latencyMillis float64
+	slowest                      timedCommit
+}
+
+// timedCommit is a Commit whose events follow before, and end with last.
+type timedCommit struct {
+	rate         int
+	took         time.Duration
+	before, last *event
+}
+
+func (t timedCommit) describe() *SlowCommit {
+	rows := (&failure{trace: t.last}).sequence()[t.before.N:]
+	return &SlowCommit{Rate: t.rate, Millis: 1000 * t.took.Seconds(), Sequence: fold(rows, false)}
+}
 
 func syncsPerWrite(c *checker) {
 	c.compare("syncs per write", []float64{0, 0, 0, 0, syncsPerWriteMax}, "let the writes of one Commit share their syncs",
@@ -60,17 +84,26 @@ func syncsPerWrite(c *checker) {
 
 func latency(c *checker) {
 	const most = latencyMillisMax
-	c.compare("mean latency in ms", []float64{most, most, most, most, most}, "sync less often, or fewer bytes",
+	slowest := c.compare("mean latency in ms", []float64{most, most, most, most, most}, "sync less often, or fewer bytes",
 		func(m measurement) float64 { return m.latencyMillis })
+	if c.plot != nil && slowest.took > 0 {
+		c.plot.Slowest = slowest.describe()
+	}
 }
 
-func (c *checker) compare(quantity string, limits []float64, advice string, of func(measurement) float64) {
+// compare plots a quantity, applies its limits, and returns the engine's slowest Commit.
+func (c *checker) compare(quantity string, limits []float64, advice string, of func(measurement) float64) (slowest timedCommit) {
 	c.dice = rand.New(rand.NewPCG(1, 1)) // a seed must not move a result across a limit
 	p := &Plot{Quantity: quantity, Rates: rates, Limits: limits}
 	for _, rate := range rates {
-		p.Engine, p.WAL = append(p.Engine, of(c.measureEngine(rate))), append(p.WAL, of(c.measureWAL(rate)))
+		m := c.measureEngine(rate)
+		p.Engine = append(p.Engine, of(m))
+		p.WAL = append(p.WAL, of(c.measureWAL(rate)))
 		if c.failure != nil {
-			return
+			return slowest
+		}
+		if m.slowest.took > slowest.took {
+			slowest = m.slowest
 		}
 	}
 	c.plot = p
@@ -79,6 +112,7 @@ func (c *checker) compare(quantity string, limits []float64, advice string, of f
 			c.failure = &failure{verdict: wrong, rule: ruleCost, reason: p.describe(i) + "; " + advice}
 		}
 	}
+	return slowest
 }
 
 // measure lets writes arrive at random times. Whenever commit returns, it gets all the writes that have arrived.
@@ -88,16 +122,21 @@ func (c *checker) measure(w *world, rate int, commit func([]write)) measurement 
 	w.clock = &clock{disk: diskmodel.New(profile, rand.New(rand.NewPCG(2, 2)), 0)}
 	arrivals, total := rand.New(rand.NewPCG(3, 3)), max(200, rate/2)
 	var next, waited time.Duration
+	var slowest timedCommit
 	for done := 0; done < total; {
 		var group []write
 		for w.clock.now = max(w.clock.now, next); next <= w.clock.now && done < total && len(group) < itemsMax; done++ {
 			group, waited = append(group, write{c.put(fmt.Sprint("k", arrivals.IntN(100)), 100)}), waited-next
 			next += time.Duration(arrivals.ExpFloat64() * float64(time.Second) / float64(rate))
 		}
+		began, before := w.clock.now, w.trace
 		commit(group)
+		if took := w.clock.now - began; took > slowest.took {
+			slowest = timedCommit{rate, took, before, w.trace}
+		}
 		waited += time.Duration(len(group)) * w.clock.now
 	}
-	return measurement{float64(w.clock.syncs) / float64(total), 1000 * waited.Seconds() / float64(total)}
+	return measurement{float64(w.clock.syncs) / float64(total), 1000 * waited.Seconds() / float64(total), slowest}
 }
 
 // measureEngine first stores 1 MiB, which an engine can't afford to rewrite in each Commit.

@@ -2,8 +2,8 @@ package search
 
 import (
 	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
+	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim/consensus"
-	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/laboratory/fold"
-	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
+	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
 )
 

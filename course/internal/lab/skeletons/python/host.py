@@ -170,7 +170,11 @@ def _perform(request, members, node_class, stop):
         result = getattr(node, call)(*[request[name] for name in _ARGUMENTS[call]])
         if call in ("propose", "read"):
             fields = ',"accepted":' + _encode(result)
-    view = host._changes(node.view())
+    try:
+        view = host._changes(node.view())
+    except Exception:
+        print(f"The error is in Node.view or in its result, after the call {call}.")
+        raise
     if view:
         fields += ',"view":' + _encode(view)
     if host._effects:
@@ -195,6 +199,9 @@ def serve(node_class, name="my-raft", **options):
         if request["call"] == "hello":
             reply = _encode({"seq": request["seq"], "name": name, "features": features, **options})
         else:
-            reply = f'{{"seq":{request["seq"]}{_perform(request, members, node_class, arguments.stop)}}}'
+            try:
+                reply = f'{{"seq":{request["seq"]}{_perform(request, members, node_class, arguments.stop)}}}'
+            except SystemExit as error:  # Python prints no traceback for an exit
+                raise RuntimeError("the code ended the program") from error
         replies.write(reply.encode() + b"\n")
         replies.flush()
