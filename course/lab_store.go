@@ -128,6 +128,9 @@ func traceStore(ctx context.Context, p *cli.Printer, b *lab.Build, check lab.Che
 	var text strings.Builder
 	describeSlowestCommit(&text, &r)
 	if describePlots(&text, r); r.Verdict == lab.Passed {
+		if r.Plot == nil {
+			writeIndented(&text, "The extent of the check:\n", strings.TrimSpace(r.Reason+"\n"+r.Detail))
+		}
 		return p.Print(r, "%s%s passed\n", &text, check.Name)
 	}
 	describeStageFailure(&text, &r)

@@ -187,13 +187,16 @@ func TestPythonStoreAccidents(t *testing.T) {
 		{line + "; Store.__del__ = lambda old: old.root.close()", Passed, ""},
 		{line + "; import host; assert host._bytes(host._operate('read', file=self.root._number, offset=1, size=9999)['data']) == self.root.read(1, 9999)", Passed, ""},
 		{"print('my', 'note'); 1 / 0", crashed, `ZeroDivisionError(?s:.*)store.py", line \d+, in commit(?s:.*)my note`},
+		{line + "; self.revision = 0", crashed, `crashed in the call "revision": TypeError(?s:.*)store\.revision\(\)`},
+		{"self.disk.open('absent')", Unsafe, `Commit failed.*FileNotFoundError(?s:.*)store.py", line \d+, in commit`},
+		{line + "; self.get = lambda key: self.get_at(key, self.last) if key != b'empty' else 1 / 0", crashed, `the call "get"(?s:.*)in <lambda>(?s:.*)Get\("empty"\) `},
 		{"raise SystemExit", crashed, `ended .* the call "commit"\.`},
 		{"while True: writes.append(b'x' * 10000 + bytes(1))", Limit, "128 MiB"},
 	} {
 		b := buildPythonStore(t, storeSolution(t, pythonStore, edit(c.code, line, c.code)))
 		b.MemoryMiB = MemoryMiBMin
 		r := grade(t, b, Store.Checks()[:1]).Checks[0]
-		if text := fmt.Sprint(r.Reason, r.Detail, r.Output); r.Verdict != c.verdict || !regexp.MustCompile(c.want).MatchString(text) {
+		if text := fmt.Sprint(r.Reason, r.Detail, r.Output, r.Sequence); r.Verdict != c.verdict || !regexp.MustCompile(c.want).MatchString(text) {
 			t.Errorf("%s: %s: %s", c.code, r.Verdict, text)
 		}
 	}

@@ -16,7 +16,9 @@ const (
 	// SectorBytes is the unit of torn writes and of damage.
 	SectorBytes = 512
 	blockBytes  = 4096
-	diskBytes   = 64 << 20
+	// The disk has labDiskBytes in the lab, and diskBytes for other engines.
+	labDiskBytes = 64 << 20
+	diskBytes    = 1 << 30
 	// operationsMax ends a call that retries without end.
 	operationsMax = 500_000
 	openFilesMax  = 500
@@ -51,13 +53,16 @@ func (h *host) do(op disk.Op, run func(*event) error) error {
 	}
 	e := &event{Op: op}
 	if fault := h.w.before(op); fault.Err != nil {
-		h.faulted, e.injected = true, fault.Err
+		h.faulted = true
+		e.injected, e.faults = fault.Err, FailedOperations
 		h.mem.SetInjector(func(disk.Op) disk.Fault { return fault })
 		defer h.mem.SetInjector(nil)
 	}
 	h.mem.SetLabel(e)
 	if e.err = run(e); op.Kind.Changes() || e.injected != nil {
 		h.w.record(e)
+	} else if op.Kind == disk.OpRead && h.w.needs&DamagedSectors != 0 {
+		e.earlier, h.w.lastRead = h.w.lastRead, e
 	}
 	return e.err
 }
@@ -76,7 +81,7 @@ func (h *host) handle(kind disk.OpKind, name string, open func(string) (vfs.File
 	if h.nodes[name] == nil {
 		h.nodes[name] = &node{name: name, dirty: map[int64]bool{}}
 	}
-	if f.node, h.open[f] = h.nodes[name], true; len(h.open) > openFilesMax {
+	if f.node, h.open[f] = h.nodes[name], true; len(h.open) > openFilesMax && h.w.lab {
 		panic(&failure{verdict: wrong, rule: ruleCost, reason: fmt.Sprintf("the engine has more than %d open files; close a file after its last use", openFilesMax)})
 	}
 	return f, nil
@@ -138,7 +143,7 @@ type file struct {
 }
 
 func (f *file) do(kind disk.OpKind, offset, size int64, run func(*event) error) error {
-	if kind != disk.OpRead && max(offset, size) > diskBytes { // a sum could overflow
+	if kind != disk.OpRead && max(offset, size) > f.host.mem.Space() { // a sum could overflow
 		run = func(*event) error { return &fs.PathError{Op: kind.String(), Path: f.name, Err: vfs.ErrNoSpace} }
 	}
 	name := f.name
@@ -198,8 +203,27 @@ func (f *file) SyncData() error {
 		if e.injected != nil && slices.ContainsFunc(f.host.mem.UnsyncedLabels(), shortened) {
 			return &fs.PathError{Op: "sync", Path: f.name, Err: e.injected}
 		}
-		return f.File.SyncData()
+		if err := f.File.SyncData(); err != nil {
+			return err
+		}
+		return f.syncName(e)
 	})
+}
+
+// syncName syncs the directory of a file whose name is unsynced, on a disk without the fault LostNames.
+func (f *file) syncName(sync *event) error {
+	if f.host.w.lab {
+		return nil
+	}
+	sync.newName = slices.ContainsFunc(f.host.mem.UnsyncedLabels(), func(label any) bool {
+		e := label.(*event)
+		return e.Kind == disk.OpCreate && e.Name == f.name || e.NewName == f.name
+	})
+	sync.syncsName = sync.newName && !f.host.w.allows(LostNames)
+	if !sync.syncsName {
+		return nil
+	}
+	return f.host.mem.SyncDir(path.Dir(f.name))
 }
 
 func (f *file) Close() error {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
@@ -36,22 +37,42 @@ type failure struct {
 	verdict, rule         string
 	reason, detail, stack string
 	lost                  *state // the state after the write that is missing; may be nil
-	past                  *past
-	trace                 *event
+	// read and answer describe the read that failed, for the sequence; they may be empty.
+	read, answer string
+	past         *past
+	trace        *event
+	origin       *world // see world.origin
 }
 
 // checker is the state of one check, which all its worlds share.
 type checker struct {
 	options
+	Contract
+	// lab means that the engine has no goroutines and no Close, takes groups of writes, and has limits on its costs.
+	lab      bool
 	open     engine.Open
+	running  *process   // nil in the lab
 	dice     *rand.Rand // makes the scripts
 	work     int64
 	patterns map[string]string // file names without their numbers
 	visits   map[string]int    // see aftermath
+	sweeps   []*sweep
 	// failure ends the check: no world performs another step.
-	failure                     *failure
-	trials, points, pointsTried int
-	plot                        *Plot
+	failure *failure
+	plot    *Plot
+
+	// The extent of the check.
+	trials, points, pointsTried, classes int
+	leftOut                              []string // classes
+	stepsPlanned, stepsLeftOut           int
+}
+
+// newChecker returns a checker of the lab if contract is nil.
+func newChecker(open engine.Open, contract *Contract, o options, dice *rand.Rand) *checker {
+	c := &checker{options: o, Contract: *cmp.Or(contract, &labContract), lab: contract == nil, open: open, dice: dice,
+		patterns: map[string]string{}, visits: map[string]int{}}
+	c.bounded = c.bounded && c.lab
+	return c
 }
 
 // Job is one check of an engine.
@@ -62,6 +83,9 @@ type Job struct {
 	Shrink bool
 	// Whole folds only a very long sequence.
 	Whole bool
+	// Contract is nil in the lab. With a contract, the engine may have goroutines, and its disk has the methods Exit and
+	// Random. The checker calls Close if the engine has that method.
+	Contract *Contract
 }
 
 // Outcome is the result of a Job.
@@ -73,6 +97,9 @@ type Outcome struct {
 	Events   uint64
 	Sequence []Row
 	Plot     *Plot
+	// Faults has the faults of the failing run. It is set only with a Contract.
+	Faults  Faults
+	failure *failure // only with a Contract
 }
 
 // Shrinkable reports whether a Job with Shrink may find a shorter failure.
@@ -89,12 +116,15 @@ func (j Job) Perform(open engine.Open) (Outcome, error) {
 				continue
 			}
 			dice := rand.New(rand.NewPCG(uint64(j.Seed), uint64(crc32.ChecksumIEEE([]byte(j.Check)))))
-			c := &checker{options: check.options, open: open, dice: dice, patterns: map[string]string{}, visits: map[string]int{}}
+			c := newChecker(open, j.Contract, check.options, dice)
 			check.run(c)
+			c.runSweeps()
+			c.retire()
 			if o := c.outcome(j.Whole); !j.Shrink || !o.Shrinkable() {
 				return o, nil
 			}
 			c.shrink()
+			c.retire()
 			return c.outcome(j.Whole), nil
 		}
 	}
@@ -109,10 +139,13 @@ func (c *checker) outcome(whole bool) Outcome {
 		if f.trace != nil && f.verdict != Unwritten {
 			o.Events, o.Sequence = f.trace.N, fold(f.sequence(), whole)
 		}
+		if !c.lab {
+			o.Faults, o.failure = f.faults(), f
+		}
 	case c.plot != nil:
 		o.Reason = c.plot.describe(len(rates) - 1)
-	case c.trials > 0:
-		o.Reason = fmt.Sprintf("%s at %d of %d points", count(c.trials, "trial"), c.pointsTried, c.points)
+	default:
+		o.Reason, o.Detail = c.extent()
 	}
 	return o
 }

@@ -37,7 +37,9 @@ func (s *state) at(revision uint64) *state {
 type model struct {
 	current *state
 	// possible also has the states that unacknowledged writes lead to, oldest first.
-	possible                []*state
+	possible []*state
+	// fallback has the further states that a crash may bring back, without the guarantees Durable or ShownIsDurable.
+	fallback                []*state
 	compacted, compactedMax uint64
 	// The values of current and compacted before the last acknowledged Commit.
 	previous          *state
@@ -62,16 +64,40 @@ func (m *model) propose(writes []write) *state {
 	return last
 }
 
-func (m *model) acknowledge(s *state) {
+func (m *model) acknowledge(s *state, durable bool) {
 	m.previous, m.previousCompacted = m.current, m.compacted
-	m.current, m.possible = s, []*state{s}
+	m.current = s
+	m.narrow(func(other *state) bool { return other == s }, durable)
 }
 
-// show records that the engine is in one of some states of equal revision, which its answers don't tell apart. An
-// unacknowledged write that follows such a state may still appear later.
-func (m *model) show(states []*state) {
+// show records that the engine is in one of the given states, which its answers don't tell apart. The states after
+// those remain possible, because an unacknowledged write may still appear later.
+func (m *model) show(states []*state, durable bool) {
 	m.current = states[len(states)-1]
-	m.possible = slices.DeleteFunc(slices.Clone(m.possible), func(s *state) bool { return !slices.Contains(states, s.at(m.current.revision)) })
+	m.narrow(func(s *state) bool {
+		return slices.ContainsFunc(states, func(shown *state) bool { return s.at(shown.revision) == shown })
+	}, durable)
+}
+
+// narrow keeps some of the possible states. The others may return after a crash, unless the kept states are durable.
+func (m *model) narrow(keep func(*state) bool, durable bool) {
+	var kept []*state
+	for _, s := range m.possible {
+		if keep(s) {
+			kept = append(kept, s)
+		} else if !durable {
+			m.fallback = append(m.fallback, s)
+		}
+	}
+	m.possible = kept
+	if durable {
+		m.fallback = nil
+	}
+}
+
+// crash makes the fallback states possible.
+func (m *model) crash() {
+	m.possible, m.fallback = slices.Concat(m.fallback, m.possible), nil
 }
 
 // doubtLastCommit applies the handout's exception: damage to the last Commit may look like a torn write.

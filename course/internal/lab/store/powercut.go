@@ -62,6 +62,7 @@ type fate struct{ name, sectors, note string }
 
 // powerCut implements disk.Fates, and records its decisions.
 type powerCut struct {
+	order
 	ending ending
 	tear   *tear
 	random *rand.Rand
@@ -73,24 +74,38 @@ type powerCut struct {
 
 // end ends the process.
 func (w *world) end(how ending, t *tear) {
+	how = w.permitted(how)
+	labels := w.mem.UnsyncedLabels()
 	if how == kill {
+		e := &event{row: RowFault, text: "the process is killed; unsynced changes stay in the page cache"}
+		if len(labels) > 0 || !w.closed {
+			e.faults = Kills
+		}
 		w.mem.Kill()
-		w.record(&event{row: RowFault, text: "the process is killed; unsynced changes stay in the page cache"})
+		w.record(e)
 		return
 	}
 	p := &powerCut{ending: how, tear: t, random: w.random, fates: map[*event]fate{}, taken: map[string]bool{}}
 	var candidates []*event
-	for _, label := range w.mem.UnsyncedLabels() {
+	first := w.trace.N
+	for _, label := range labels {
 		e := label.(*event)
-		if p.fates[e] = (fate{name: FateLost, note: "the file has no name"}); how != tearOne && t == nil || e.Kind == disk.OpWrite {
+		p.fates[e] = fate{name: FateLost, note: "the file has no name"}
+		first = min(first, e.N)
+		if how != tearOne && t == nil || e.Kind == disk.OpWrite {
 			candidates = append(candidates, e)
 		}
 	}
-	if slices.SortFunc(candidates, func(a, b *event) int { return cmp.Compare(a.N, b.N) }); len(candidates) > 0 {
+	slices.SortFunc(candidates, func(a, b *event) int { return cmp.Compare(a.N, b.N) })
+	if len(candidates) > 0 {
+		if how == loseOne || how == keepOne { // one changed name must not get lost among many writes
+			candidates = ofAnyKind(w.random, candidates, w.kindOf)
+		}
 		p.chosen = candidates[edgeOrAny(w.random, len(candidates))]
 	}
+	p.order = newOrder(w.Faults, w.trace, first)
 	w.mem.PowerLossWith(p)
-	w.record(&event{row: RowFault, text: "the power fails", fates: p.fates})
+	w.record(&event{row: RowFault, text: "the power fails", fates: p.fates, faults: PowerCuts | p.used})
 }
 
 // edgeOrAny returns a number below n, and prefers the first and the last.
@@ -118,7 +133,7 @@ func (p *powerCut) KeepFailed() bool {
 
 func (p *powerCut) Keep(label any) bool {
 	e := label.(*event)
-	if p.keeps(e) && !p.taken[e.NewName] && (e.Kind != disk.OpCreate || !p.taken[e.Name]) {
+	if p.keep(e, p.keeps(e) && !p.taken[e.NewName] && (e.Kind != disk.OpCreate || !p.taken[e.Name])) {
 		p.fates[e] = fate{name: FateKept}
 		return true
 	}
@@ -132,6 +147,7 @@ func (p *powerCut) Write(label any, data, onDisk []byte) (size int64) {
 	e := label.(*event)
 	skew := int(e.Offset % SectorBytes)
 	sectors, length := p.plan(e, skew, len(data))
+	length = p.restrict(e, sectors, length)
 	for i, s := range sectors {
 		from, to := max(0, i*SectorBytes-skew), min(len(data), (i+1)*SectorBytes-skew)
 		switch {

@@ -22,6 +22,20 @@ func (r read) String() string {
 	return fmt.Sprintf("GetAt(%s, %d)", quoted(r.key), r.revision)
 }
 
+func (r read) method() string {
+	if r.revision == 0 {
+		return "Get"
+	}
+	return "GetAt"
+}
+
+func describeReads(reads []read) string {
+	if len(reads) == 1 {
+		return reads[0].String()
+	}
+	return fmt.Sprintf("%v, and %s in the same call", reads[0], count(len(reads)-1, "more read"))
+}
+
 type answer struct {
 	value []byte
 	found bool
@@ -53,14 +67,13 @@ func keysOf(p *past, steps int) (keys []string) {
 // observe reads the revision, the keys and a number of earlier versions, and requires one possible state to explain all
 // answers. It returns the size of the random values among the keys' current values.
 func (w *world) observe(keys []string, versions int) (noise int64) {
-	revision, err := w.engine.Revision()
-	if !w.succeeded("Revision", err) {
+	states := w.candidates()
+	if states == nil {
 		return 0
 	}
-	if w.past.kind == restart || revision != w.current.revision {
-		w.record(&event{row: RowResult, text: fmt.Sprintf("the store shows revision %d", revision)})
+	if len(states) > 1 && !w.promises(Revisions) { // any key may tell the states apart
+		keys = w.allKeys()
 	}
-	states := w.statesAt(revision)
 	var reads []read
 	for _, key := range keys {
 		reads = append(reads, read{key: key})
@@ -69,31 +82,93 @@ func (w *world) observe(keys []string, versions int) (noise int64) {
 		reads = append(reads, w.pastReads(states, keys, versions)...)
 	}
 	answers := w.ask(reads)
-	var mismatch *failure
-	states = slices.DeleteFunc(states, func(s *state) bool {
-		var size int64
-		for i, v := range s.lookUp(reads) {
-			if f := w.judge(s, reads[i], v, answers[i]); f != nil {
-				mismatch = f
-				return true
-			}
-			if v.noise && i < len(keys) && answers[i].err == nil {
-				size += int64(len(v.value))
-			}
+	states, versionsRead := w.explaining(states, reads, answers)
+	for i, v := range versionsRead[:len(keys)] {
+		if v.noise && answers[i].err == nil {
+			noise += int64(len(v.value))
 		}
-		noise = size
-		return false
-	})
-	if len(states) == 0 {
-		panic(mismatch)
 	}
-	w.show(states)
+	if len(states) > 1 && !w.promises(Revisions) && slices.ContainsFunc(answers, func(a answer) bool { return a.err != nil }) {
+		w.undecided = w.undecided || w.past.kind == restart
+		return noise
+	}
+	w.show(states, w.promises(ShownIsDurable))
 	for i, a := range answers {
-		if errors.Is(a.err, engine.ErrCompacted) && reads[i].revision < revision {
+		if errors.Is(a.err, engine.ErrCompacted) && reads[i].revision < w.current.revision {
 			w.compacted = max(w.compacted, reads[i].revision+1)
 		}
 	}
 	return noise
+}
+
+// candidates returns the possible states that agree with the engine's revision, or nil if Revision may fail and does.
+func (w *world) candidates() []*state {
+	if !w.promises(Revisions) {
+		return slices.Clone(w.possible)
+	}
+	revision, err := call(w, "Revision", w.engine.Revision)
+	if f := w.needless("Revision", err); f != nil {
+		f.read, f.answer = "Revision", "fails: "+brief(err.Error())
+		panic(f)
+	}
+	if err != nil {
+		return nil
+	}
+	if w.past.kind == restart || revision != w.current.revision {
+		w.record(&event{row: RowResult, text: fmt.Sprintf("the store shows revision %d", revision)})
+	}
+	return w.statesAt(revision)
+}
+
+// explaining returns the states that explain all answers, of which there must be at least one, and the versions that the
+// reads see in the last of those states.
+func (w *world) explaining(states []*state, reads []read, answers []answer) (matches []*state, versions []version) {
+	var mismatch *failure
+	for _, s := range w.plausible(states, reads, answers) {
+		seen := s.lookUp(reads)
+		f := w.firstMismatch(s, reads, seen, answers)
+		if f == nil {
+			matches, versions = append(matches, s), seen
+		} else if mismatch == nil || s == w.current || w.promises(Revisions) {
+			mismatch = f
+		}
+	}
+	if matches != nil {
+		return matches, versions
+	}
+	if len(states) > 1 && !w.promises(Revisions) {
+		mismatch.reason += fmt.Sprintf("; none of the %d permitted states explains all reads", len(states))
+	}
+	panic(mismatch)
+}
+
+// plausible cheaply drops the states whose last change contradicts an answer. Without Durable, every earlier state is
+// a candidate. The result keeps the current state, for the message of a failure.
+func (w *world) plausible(states []*state, reads []read, answers []answer) []*state {
+	if w.promises(Revisions) || len(states) == 1 {
+		return states
+	}
+	byKey := map[string]answer{}
+	for i, r := range reads {
+		byKey[r.key] = answers[i]
+	}
+	return slices.DeleteFunc(slices.Clone(states), func(s *state) bool {
+		if s == w.current || s.parent == nil {
+			return false
+		}
+		c := s.write[len(s.write)-1]
+		a := byKey[c.key]
+		return a.err == nil && (a.found == c.deletes || a.found && !bytes.Equal(a.value, c.value))
+	})
+}
+
+func (w *world) firstMismatch(s *state, reads []read, versions []version, answers []answer) *failure {
+	for i, v := range versions {
+		if f := w.judge(s, reads[i], v, answers[i]); f != nil {
+			return f
+		}
+	}
+	return nil
 }
 
 // statesAt returns the possible states with the revision that the engine shows, of which there must be at least one.
@@ -138,27 +213,40 @@ func (w *world) pastReads(states []*state, keys []string, n int) (reads []read) 
 	return reads
 }
 
-func (w *world) ask(reads []read) (answers []answer) {
-	if p, ok := w.engine.(*program); ok {
-		for some := range slices.Chunk(reads, 64) { // which share the limits of one call
-			w.beforeCall = w.operations
-			answers = append(answers, p.getAll(some)...)
-		}
+func (w *world) ask(reads []read) []answer {
+	answers, perCall := make([]answer, 0, len(reads)), 1
+	if _, ok := w.engine.(*program); ok {
+		perCall = 64 // which share the limits of one call
 	}
-	for _, r := range reads[len(answers):] {
-		var a answer
-		if w.beforeCall = w.operations; r.revision == 0 {
-			a.value, a.found, a.err = w.engine.Get(r.key)
-		} else {
-			a.value, a.found, a.err = w.engine.GetAt(r.key, r.revision)
+	for some := range slices.Chunk(reads, perCall) {
+		w.beforeCall, w.reading = w.operations, some
+		e := w.engine
+		got, ended := call(w, some[0].method(), func() ([]answer, error) { return get(e, some), nil })
+		if ended != nil {
+			got = slices.Repeat([]answer{{err: ended}}, len(some))
 		}
-		a.value = bytes.Clone(a.value) // the engine may reuse a buffer
-		answers = append(answers, a)
+		answers = append(answers, got...)
 	}
+	w.reading = nil
 	for _, a := range answers {
 		w.work += itemWork + int64(len(a.value))
 	}
 	return answers
+}
+
+// get performs one read, or several reads of a program.
+func get(e engine.Engine, reads []read) []answer {
+	if p, ok := e.(*program); ok {
+		return p.getAll(reads)
+	}
+	var a answer
+	if r := reads[0]; r.revision == 0 {
+		a.value, a.found, a.err = e.Get(r.key)
+	} else {
+		a.value, a.found, a.err = e.GetAt(r.key, r.revision)
+	}
+	a.value = bytes.Clone(a.value) // the engine may reuse a buffer
+	return []answer{a}
 }
 
 // judge returns nil if a store in state s, in which the read sees version v, may give the answer.
@@ -168,7 +256,10 @@ func (w *world) judge(s *state, r read, v version, a answer) *failure {
 	var lost *state
 	switch {
 	case a.err != nil && !compacted && !future:
-		w.succeeded(r.String(), a.err)
+		if f := w.needless(r.String(), a.err); f != nil {
+			f.read, f.answer = r.String(), "fails: "+brief(a.err.Error())
+			panic(f)
+		}
 		return nil
 	case compacted && r.revision != 0 && r.revision < w.compactedMax, future && r.revision > s.revision:
 		return nil
@@ -185,7 +276,12 @@ func (w *world) judge(s *state, r read, v version, a answer) *failure {
 	default:
 		want, lost = fmt.Sprintf("write %d set a value of %s", v.of.revision, count(len(v.value), "byte")), v.of
 	}
-	return &failure{verdict: unsafe, rule: ruleRead, lost: lost, reason: fmt.Sprintf("at revision %d, %v returned %s, but %s", s.revision, r, a.describe(s, r.key), want)}
+	got := a.describe(s, r.key)
+	f := &failure{verdict: unsafe, rule: ruleRead, lost: lost, read: r.String(), answer: "returns " + got, reason: fmt.Sprintf("%v returned %s, but %s", r, got, want)}
+	if w.promises(Revisions) {
+		f.reason = fmt.Sprintf("at revision %d, %s", s.revision, f.reason)
+	}
+	return f
 }
 
 func (a answer) describe(s *state, key string) string {

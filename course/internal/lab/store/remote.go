@@ -53,6 +53,11 @@ func Remote(exchange Exchange) engine.Open {
 	}
 }
 
+// remoteError is an error of a program, whose further lines are the error's stack.
+type remoteError struct{ message, stack string }
+
+func (e *remoteError) Error() string { return e.message }
+
 func programError(text *string) error {
 	switch {
 	case text == nil:
@@ -62,7 +67,25 @@ func programError(text *string) error {
 	case *text == "future":
 		return engine.ErrFuture
 	}
-	return errors.New(*text)
+	message, stack, _ := strings.Cut(*text, "\n")
+	return &remoteError{message, stack}
+}
+
+// stackOf returns the stack of a program's error, or "".
+func stackOf(err error) string {
+	if e, ok := errors.AsType[*remoteError](err); ok {
+		return shortStack(e.stack)
+	}
+	return ""
+}
+
+// shortStack shortens a stack. It keeps both ends, because languages differ in the order of the frames.
+func shortStack(stack string) string {
+	const half = 2000
+	if len(stack) <= 2*half {
+		return stack
+	}
+	return strings.ToValidUTF8(stack[:half]+"\n…\n"+stack[len(stack)-half:], "")
 }
 
 func invalidReply(format string, args ...any) *failure {
@@ -81,9 +104,9 @@ func (p *program) call(name string, fields object) *Reply {
 		}
 		if r.Crash != "" {
 			message, stack, _ := strings.Cut(r.Crash, "\n")
-			f := crash(message)
+			f := crash(fmt.Sprintf("the call %q", name), message)
 			if f.verdict == crashed {
-				f.detail = fmt.Sprintf("%.4000s", stack)
+				f.detail = shortStack(stack)
 			}
 			panic(f)
 		}
@@ -209,8 +232,26 @@ func (p *program) GetAt(key string, revision uint64) ([]byte, bool, error) {
 	return a.value, a.found, a.err
 }
 
-// getAll performs many reads in one exchange.
-func (p *program) getAll(reads []read) (answers []answer) {
+// getAll performs many reads in one exchange. After a crash, it repeats the reads singly, to find the read that crashes.
+func (p *program) getAll(reads []read) []answer {
+	defer func() {
+		problem := recover()
+		if problem == nil {
+			return
+		}
+		if f, ok := problem.(*failure); ok && f.rule == ruleCrash && len(reads) > 1 {
+			for i := range reads {
+				p.getAll(reads[i : i+1])
+			}
+		} else if ok && len(reads) == 1 {
+			f.read = reads[0].String()
+		}
+		panic(problem)
+	}()
+	return p.exchangeReads(reads)
+}
+
+func (p *program) exchangeReads(reads []read) (answers []answer) {
 	pairs := make([][2]any, len(reads))
 	for i, r := range reads {
 		pairs[i] = [2]any{[]byte(r.key), r.revision}

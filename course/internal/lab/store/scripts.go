@@ -102,13 +102,13 @@ func failedRecoveries(c *checker) {
 	script := w.past.script()
 	script = script[:max(0, len(script)-2)] // ends with the Commit and the Compact of the checkpoint
 	wanted := func(p *point) bool {
-		return (p.kind == disk.OpSync || p.kind == disk.OpSyncDir) && (p.step < 2 || p.step >= len(script)-2)
+		return (p.kind == disk.OpSync || p.kind == disk.OpSyncDir) && (p.index < 2 || p.index >= len(script)-2)
 	}
-	c.try(c.survey(script), checkWork/6, wanted, func(p *point) {
+	c.plan(c.survey(script), sweep{work: checkWork / 3, wanted: wanted, trial: func(p *point, _ int) {
 		if c.failOpen(p.world); p.kind == disk.OpSync {
 			c.failOpen(c.afterFailure(p))
 		}
-	})
+	}})
 }
 
 // failOpen kills the process, and makes each operation of the next Open fail in turn. If Open succeeds nevertheless, the
@@ -127,14 +127,15 @@ func (c *checker) failOpen(from *world) {
 	}
 }
 
-// largeFaults makes the syncs of the largest value fail. It then damages a second such value, which is more likely to
+// largeFaults makes the syncs of the largest value fail. It also damages a second such value, which is more likely to
 // stay in a log, because the first value has enlarged the checkpoint.
 func largeFaults(c *checker) {
 	large := func() step { return c.commit(write{c.put("a", valueBytesMax)}) }
 	points := c.survey([]step{c.restart(kill), large()})
-	c.try(points, checkWork/10, func(p *point) bool { return p.step == 1 && p.kind == disk.OpSync }, func(p *point) {
+	wanted := func(p *point) bool { return p.index == 1 && p.kind == disk.OpSync }
+	c.plan(points, sweep{work: checkWork / 10, wanted: wanted, trial: func(p *point, _ int) {
 		c.afterFailure(p).play(c.restart(kill), c.restart(loseAll))
-	})
+	}})
 	w := points[len(points)-1].world
 	w.play(c.restart(kill))
 	var sectors []sector
@@ -170,6 +171,22 @@ func damagedHeaders(c *checker) {
 			w.fork().play(step{kind: damage, seed: c.dice.Uint64(), harm: harms[0]}, c.restart(kill))
 			c.trials, c.pointsTried = c.trials+1, c.pointsTried+1
 		}
+	}
+}
+
+// misplacedSectors makes files, pages and records that differ in few bytes: versions of a few keys with values of one size.
+func misplacedSectors(c *checker) {
+	tiny := workload{commits: 12, keys: 2, size: 8, uniform: true}
+	restarted, grouped, paged := tiny, tiny, tiny
+	restarted.restartEvery = 1 // each version in a file of its own
+	grouped.keys, grouped.group = 6, 3
+	paged.keys, paged.group = 40, 10
+	paged.size, paged.compactEvery = 300, 2
+	search(misplacements).times(0.5).each(tiny, restarted, restarted, grouped, paged, uniform)(c)
+	// With one of these sizes, several records fill a sector exactly.
+	for size := 8; size < 8+64; size++ {
+		packed := workload{commits: 2, keys: 4, size: size, group: 24, uniform: true}
+		misplacements(c, c.script(packed), packed, checkWork/200)
 	}
 }
 

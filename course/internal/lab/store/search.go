@@ -2,116 +2,10 @@ package store
 
 import (
 	"fmt"
-	"math/bits"
-	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
-
-// Work is measured in bytes. The other weights approximate the costs of a program in Python.
-const (
-	operationWork = 4096
-	itemWork      = 512 // a change or a read
-	checkWork     = 160 << 20
-)
-
-// point is a moment of a script: before a disk operation, or after a step.
-type point struct {
-	step      int
-	operation int // within the step; 0 after the step
-	kind      disk.OpKind
-	// class is equal for points that probably are at the same place in the engine's code.
-	class  string
-	world  *world // nil before an operation that changes nothing
-	trials int
-}
-
-var numberInName = regexp.MustCompile(`[0-9a-f]*[0-9][0-9a-f]*`)
-
-func (c *checker) pattern(name string) string {
-	if c.patterns[name] == "" {
-		c.patterns[name] = numberInName.ReplaceAllString(name, "N")
-	}
-	return c.patterns[name]
-}
-
-// unsyncedKinds describes the unsynced changes without their numbers and sizes.
-func (w *world) unsyncedKinds() (kinds []string) {
-	for _, label := range w.mem.UnsyncedLabels() {
-		e := label.(*event)
-		kinds = append(kinds, e.Kind.String()+w.pattern(e.Name)+strconv.FormatBool(e.shortens || e.repeats))
-	}
-	slices.Sort(kinds)
-	return slices.Compact(kinds)
-}
-
-// points performs a step and returns its points. Of a long series of similar operations, it returns a few.
-func (w *world) points(s step) (points []*point) {
-	var previous disk.OpKind
-	seen := map[string]uint{}
-	w.perform(s, func(op disk.Op) {
-		p := &point{operation: w.operations, kind: op.Kind, class: string([]byte{byte(s.kind), byte(previous), byte(op.Kind)}) + w.pattern(op.Name)}
-		previous = op.Kind
-		if seen[p.class]++; seen[p.class] > 16 && bits.OnesCount(seen[p.class]) > 1 {
-			return
-		}
-		if points = append(points, p); op.Kind.Changes() {
-			p.world, p.class = w.interrupted(), p.class+strings.Join(w.unsyncedKinds(), "")
-		}
-	})
-	return append(points, &point{class: fmt.Sprint("after", s.kind, len(seen)), world: w.fork()})
-}
-
-// survey plays a script, and returns its points.
-func (c *checker) survey(script []step) (all []*point) {
-	w, previous := c.newWorld(), ""
-	for i, s := range script {
-		points := w.points(s)
-		for _, p := range points {
-			p.step = i
-		}
-		// The first Commit after a restart or a checkpoint is a class of its own.
-		last := points[len(points)-1]
-		last.class, previous = last.class+previous, last.class
-		all = append(all, points...)
-	}
-	return all
-}
-
-// within returns a function that reports whether the check has neither failed nor done this much more work.
-func (c *checker) within(work int64) func() bool {
-	end := c.work + work
-	return func() bool { return c.failure == nil && c.work < end }
-}
-
-// try runs trials at the wanted points until it has done the work. The classes take turns, so that the few operations of a
-// checkpoint get as many trials as the many appends. The first round has a larger budget.
-func (c *checker) try(points []*point, work int64, wanted func(*point) bool, trial func(*point)) {
-	var classes [][]*point
-	index := map[string]int{}
-	for _, i := range c.dice.Perm(len(points)) {
-		if p := points[i]; wanted(p) {
-			if _, known := index[p.class]; !known || c.everyPoint {
-				index[p.class], classes = len(classes), append(classes, nil)
-			}
-			classes[index[p.class]] = append(classes[index[p.class]], p)
-			c.points++
-		}
-	}
-	going, firstRound := c.within(work), c.within(3*work)
-	for turn := 0; len(classes) > 0 && going() || turn < len(classes) && firstRound(); turn++ {
-		class := classes[turn%len(classes)]
-		p := class[turn/len(classes)%len(class)]
-		if trial(p); p.trials == 0 {
-			c.pointsTried++
-		}
-		p.trials++
-		c.trials++
-	}
-}
 
 // search examines one script. A trial may continue with more steps of the workload.
 type search func(c *checker, script []step, l workload, work int64)
@@ -125,34 +19,38 @@ func (s search) each(loads ...workload) func(*checker) {
 	}
 }
 
-// halved returns the search with half of its budget.
-func (s search) halved() search {
-	return func(c *checker, script []step, l workload, work int64) { s(c, script, l, work/2) }
+// times returns the search with a multiple of its budget.
+func (s search) times(factor float64) search {
+	return func(c *checker, script []step, l workload, work int64) { s(c, script, l, int64(float64(work)*factor)) }
 }
 
-// crashes ends the process at the points of a script.
+// worthACut omits the points before most writes. A power cut before a sync can have every outcome of a power cut since
+// the previous sync.
+func (c *checker) worthACut(p *point) bool {
+	return p.world != nil && (c.everyPoint || p.operation == 0 || p.kind == disk.OpSync || p.kind == disk.OpSyncDir || changesName(p))
+}
+
+// crashes ends the process at the points of a script. A point with unsynced changes gets two power cuts for each kill.
 func crashes(c *checker, script []step, l workload, work int64) {
-	// A power cut before a sync can have every outcome of a power cut since the previous sync.
-	wanted := func(p *point) bool {
-		return p.world != nil && (c.everyPoint || p.operation == 0 || p.kind == disk.OpSync || p.kind == disk.OpSyncDir || changesName(p))
-	}
-	c.try(c.survey(script), work, wanted, func(p *point) {
-		c.aftermath(p.world.fork(), c.anyCut(p.world), l)
-		if len(p.world.mem.UnsyncedLabels()) > 0 {
-			c.trials += 2
+	c.plan(c.survey(script), sweep{work: work, rounds: 3, wanted: c.worthACut, trial: func(p *point, round int) {
+		unsynced := len(p.world.mem.UnsyncedLabels()) > 0
+		switch {
+		case !unsynced && round%3 != 0:
+		case unsynced && (round+p.number)%3 == 1: // even a single round has some kills
 			c.aftermath(p.world.fork(), kill, l)
+		default:
 			c.aftermath(p.world.fork(), c.anyCut(p.world), l)
 		}
-	})
+	}})
 }
 
 // tears goes through allTears at each class of the syncs in the last commits of a script.
 func tears(c *checker, script []step, l workload, work int64) {
-	list, turns := allTears(), map[string]int{}
+	list, turns := allTears(), map[class]int{}
 	wanted := func(p *point) bool {
-		return p.kind == disk.OpSync && script[p.step].kind == commit && p.step >= len(script)-l.commits-2
+		return p.kind == disk.OpSync && p.step == commit && p.index >= len(script)-l.commits-2
 	}
-	c.try(c.survey(script), work, wanted, func(p *point) {
+	c.plan(c.survey(script), sweep{work: work, wanted: wanted, trial: func(p *point, _ int) {
 		w, cut := p.world.fork(), c.restart(tearOne)
 		if cut.tear = list[turns[p.class]%len(list)]; cut.tear != nil && cut.tear.flaw == 0 {
 			cut.ending = cutShort
@@ -161,7 +59,7 @@ func tears(c *checker, script []step, l workload, work int64) {
 		if w.play(cut); l.size < blockBytes || c.oneIn(4) {
 			w.play(c.lookalike(w), c.restart(loseAll))
 		}
-	})
+	}})
 }
 
 // anyCut returns a power cut that suits the unsynced changes.
@@ -209,6 +107,8 @@ func (c *checker) aftermath(w *world, how ending, l workload) {
 	}
 	if c.everyPoint {
 		visitsMax = 40
+	} else if c.deep {
+		visitsMax = 0 // the checks with small stores reach the same windows at a lower cost
 	}
 	var windows []*world
 	watch := func(op disk.Op) {
@@ -263,31 +163,29 @@ func (c *checker) untilCheckpoint(w *world, l workload) {
 	w.play(c.lookalike(w), c.readAll())
 }
 
-// diskErrors returns a search that makes operations of some kinds fail. The process continues after the error, so a trial
+// failAt returns a world in which the point's operation has failed. The process continues after the error, so failAt
 // repeats the script from the start of that process.
+func (c *checker) failAt(p *point, script []step) *world {
+	w, failing := p.start.world.fork(), script[p.index]
+	failing.stopAt = 0
+	failing.failAt, failing.lasting = p.operation, c.oneIn(4)
+	if failing.kind != restart { // whose seed also decides the previous power cut
+		failing.seed = c.dice.Uint64()
+	}
+	w.play(script[p.start.index:p.index]...)
+	w.play(failing)
+	return w
+}
+
+// diskErrors returns a search that makes operations of some kinds fail.
 func diskErrors(kinds ...disk.OpKind) search {
+	wanted := func(p *point) bool { return slices.Contains(kinds, p.kind) }
 	return func(c *checker, script []step, l workload, work int64) {
-		points, before := c.survey(script), []*world{c.newWorld()}
-		for _, p := range points {
-			if p.operation == 0 {
-				before = append(before, p.world)
-			}
-		}
-		c.try(points, work, func(p *point) bool { return slices.Contains(kinds, p.kind) }, func(p *point) {
-			start := p.step
-			for script[start].kind != restart {
-				start--
-			}
-			w, failing := before[start].fork(), script[p.step]
-			failing.stopAt, failing.failAt, failing.lasting = 0, p.operation, c.oneIn(4)
-			if failing.kind != restart { // whose seed also decides the previous power cut
-				failing.seed = c.dice.Uint64()
-			}
-			w.play(script[start:p.step]...)
-			w.play(failing)
+		c.plan(c.survey(script), sweep{work: work, wanted: wanted, trial: func(p *point, _ int) {
+			w := c.failAt(p, script)
 			early := w.fork()
-			if failing.kind == compact && c.oneIn(2) {
-				w.play(c.compact(failing.back))
+			if p.step == compact && c.oneIn(2) {
+				w.play(c.compact(script[p.index].back))
 			}
 			for range c.dice.IntN(3) {
 				w.play(pick(c.dice, c.lookalike(w), c.lookalike(w), c.lookalike(w), c.compact(0), c.readAll()))
@@ -298,24 +196,27 @@ func diskErrors(kinds ...disk.OpKind) search {
 			early.play(c.restart(pick(c.dice, loseAll, c.anyCut(early))))
 			c.aftermath(w.fork(), pick(c.dice, loseAll, c.anyCut(w)), l)
 			c.aftermath(w.fork(), kill, l)
-		})
+		}})
 	}
 }
+
+func afterStep(p *point) bool { return p.operation == 0 }
 
 // damages returns a search that damages one sector between two calls, of a running or of a stopped process. No power cut
 // follows, because a torn write could be a second flaw.
 func damages(running bool) search {
 	return func(c *checker, script []step, l workload, work int64) {
-		c.try(c.survey(script), work*3/5, func(p *point) bool { return p.operation == 0 }, func(p *point) {
+		c.plan(c.survey(script), sweep{work: work * 3 / 5, wanted: afterStep, trial: func(p *point, _ int) {
 			w := p.world.fork()
 			if running {
-				w.play(c.restart(kill))
+				w.play(pick(c.dice, c.restart(kill), c.glancingRestart(kill)))
 			}
 			if h := w.chooseHarm(c.dice); h != nil {
 				w.play(step{kind: damage, seed: c.dice.Uint64(), harm: h})
 			}
 			if !running {
-				if w.play(c.restart(kill)); !c.oneIn(3) {
+				w.play(c.restart(kill))
+				if !c.oneIn(3) {
 					return
 				}
 			} else if c.oneIn(2) {
@@ -325,8 +226,24 @@ func damages(running bool) search {
 				c.untilCheckpoint(w, l)
 			}
 			w.play(c.lookalike(w), c.lookalike(w), c.restart(kill))
-		})
+		}})
 	}
+}
+
+// misplacements replaces a sector with a similar sector, which a checksum accepts unless the checksum covers the place.
+func misplacements(c *checker, script []step, _ workload, work int64) {
+	wanted := func(p *point) bool { return p.operation == 0 && p.index > 2 }
+	c.plan(c.survey(script), sweep{work: work, wanted: wanted, trial: func(p *point, _ int) {
+		w, next := p.world.fork(), c.restart(kill)
+		if c.oneIn(4) {
+			w.play(c.glancingRestart(kill))
+			next = c.readAll()
+		}
+		if h := w.chooseMisplacement(c.dice); h != nil {
+			w.play(step{kind: damage, seed: c.dice.Uint64(), harm: h})
+		}
+		w.play(next)
+	}})
 }
 
 // lifetime plays a script on one disk. It interrupts many of the steps that change names, but never two in a row, so
@@ -348,7 +265,7 @@ func lifetime(c *checker, script []step, _ workload, work int64) {
 		if grown {
 			rollovers = append(rollovers, points...)
 		}
-		if spared = !spared || c.oneIn(4); !spared {
+		if spared = !spared || c.oneIn(4) || c.deep && !c.oneIn(3); !spared {
 			w = c.anyWorld(points[first+1:]).fork()
 			w.play(c.restart(pick(c.dice, kill, keepAll, c.anyCut(w))))
 		}

@@ -53,10 +53,13 @@ type Row struct {
 type event struct {
 	disk.Op
 	earlier *event
+	faults  Faults // that have occurred in this event
 	// A disk operation:
 	err, injected error
 	repeats       bool // the file already had the bytes of this write
 	shortens      bool // this truncation removed data
+	// newName marks the sync of a file whose name was unsynced. syncsName means that this sync also synced the directory.
+	newName, syncsName bool
 	// Any other event:
 	row, text string
 	from, to  *state // around a Commit
@@ -68,6 +71,13 @@ func (w *world) record(e *event) {
 		e.N = w.trace.N + 1
 	}
 	w.trace = e
+}
+
+// dir returns the directory whose sync makes the name durable.
+func (e *event) dir() string { return path.Dir(cmp.Or(e.NewName, e.Name)) }
+
+func (e *event) changesName() bool {
+	return e.Kind == disk.OpCreate || e.Kind == disk.OpRename || e.Kind == disk.OpRemove
 }
 
 func (e *event) describe() Row {
@@ -118,10 +128,13 @@ func (f *failure) sequence() []Row {
 		case e.err != nil:
 		case e.Kind == disk.OpSync || e.Kind == disk.OpSyncDir:
 			settle(unsynced, e.Name, FateSynced)
+			if e.syncsName {
+				settle(unsynced, e.dir(), FateSynced)
+			}
 		case e.Kind == disk.OpWrite || e.Kind == disk.OpTruncate || e.Kind == disk.OpAllocate:
 			unsynced[e.Name] = append(unsynced[e.Name], &rows[i])
-		case e.Kind == disk.OpCreate || e.Kind == disk.OpRename || e.Kind == disk.OpRemove:
-			dir := path.Dir(cmp.Or(e.NewName, e.Name))
+		case e.changesName():
+			dir := e.dir()
 			unsynced[e.Name], unsynced[e.NewName], unsynced[dir] = nil, unsynced[e.Name], append(unsynced[dir], &rows[i])
 		}
 	}

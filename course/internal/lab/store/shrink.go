@@ -13,6 +13,10 @@ type shrinker struct {
 // shrink replaces the check's failure with the smallest that it finds within a budget.
 func (c *checker) shrink() {
 	s := &shrinker{c, c.failure, c.failure.past.script(), c.work + checkWork}
+	if c.deep || !c.lab {
+		s.end += 2 * checkWork
+	}
+	s.dropFaults()
 	s.skipAhead()
 	for previous := (*failure)(nil); previous != s.best && s.work < s.end; {
 		previous = s.best
@@ -26,10 +30,32 @@ func (c *checker) shrink() {
 			}
 		}
 	}
+	s.dropFaults()
 	if c.failure = nil; s.end > 0 {
 		c.newWorld().play(s.script...) // so that the engine's last output is that of the reported run
 	}
 	c.failure = s.best
+}
+
+// dropFaults takes each fault out of the contract that the failure can do without. The lab has only one disk model.
+func (s *shrinker) dropFaults() {
+	if s.lab {
+		return
+	}
+	for _, fault := range []Faults{GarbageSectors, ReorderedWrites, TornWrites, ReorderedNames, LostNames, PowerCuts, Kills} {
+		all, fewer := s.Faults, s.Faults&^fault
+		if s.end == 0 || all == fewer || fewer.Complete() != fewer {
+			continue
+		}
+		s.Faults = fewer
+		if s.best.faults()&fault == 0 && fault != LostNames { // LostNames also changes the effect of a sync
+			continue
+		}
+		s.end = max(s.end, s.work+checkWork/8)
+		if !s.attempt(s.script) {
+			s.Faults = all
+		}
+	}
 }
 
 // skipAhead replaces the beginning of a long script with one large write. Removing steps one by one fails if the failure

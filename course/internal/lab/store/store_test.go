@@ -105,6 +105,35 @@ func TestFailedOpenIsTheLastRow(t *testing.T) {
 	}
 }
 
+// faultyReader makes each read of one key go wrong.
+type faultyReader struct {
+	engine.Engine
+	get func() ([]byte, bool, error)
+}
+
+func (e faultyReader) Get(key string) ([]byte, bool, error) {
+	if key == "first" {
+		return e.get()
+	}
+	return e.Engine.Get(key)
+}
+
+func TestSequenceEndsWithTheFailedRead(t *testing.T) {
+	for want, get := range map[string]func() ([]byte, bool, error){
+		"Get(\"first\")\n  returns no value\nunsafe":         func() ([]byte, bool, error) { return nil, false, nil },
+		"Get(\"first\")\n  fails: no index\nunsafe":          func() ([]byte, bool, error) { return nil, false, errors.New("no index") },
+		"Get(\"first\")\ncrashed: the engine crashed in Get": func() ([]byte, bool, error) { panic("no index") },
+	} {
+		o := perform(t, "restarts", func(disk vfs.FS, random uint64) (engine.Engine, error) {
+			e, err := logstore.Open(disk, random)
+			return faultyReader{e, get}, err
+		})
+		if !strings.Contains(o.text(), want) {
+			t.Errorf("got\n%s\nwant\n%s", o.text(), want)
+		}
+	}
+}
+
 func TestEndlessRetry(t *testing.T) {
 	o := perform(t, "restarts", func(disk vfs.FS, _ uint64) (engine.Engine, error) {
 		for disk.Remove("absent") != nil {

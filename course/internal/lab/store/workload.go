@@ -30,6 +30,18 @@ func sample[T any](r *rand.Rand, items []T, n int) (some []T) {
 	return some
 }
 
+// ofAnyKind returns the items of one kind. Each kind has the same chance.
+func ofAnyKind[T any](r *rand.Rand, items []T, kindOf func(T) string) []T {
+	var kinds []string
+	for _, item := range items {
+		if kind := kindOf(item); !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
+	}
+	chosen := pick(r, kinds...)
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return kindOf(item) != chosen })
+}
+
 func noise(r *rand.Rand, size int) []byte {
 	data := make([]byte, 0, size+8)
 	for len(data) < size {
@@ -65,6 +77,11 @@ type workload struct {
 	uniform bool
 	// vanishing ends each Commit with the deletion of its keys, so that checkpoints find an empty store.
 	vanishing bool
+
+	// lifeBytes, if set, replaces commits: the script is a long life (life.go) whose changes have this size.
+	lifeBytes  int
+	keyPadding int
+	audited    bool // all keys are read after each phase of the life
 }
 
 func (c *checker) restart(how ending) step {
@@ -95,6 +112,9 @@ func (c *checker) script(l workload) []step {
 }
 
 func (c *checker) steps(l workload) (steps []step) {
+	if l.lifeBytes > 0 {
+		return c.life(l)
+	}
 	for range l.commits {
 		steps = append(steps, c.anyCommit(l))
 		if c.oneIn(l.compactEvery) {
@@ -104,6 +124,8 @@ func (c *checker) steps(l workload) (steps []step) {
 			next := c.anyRestart()
 			if l.torn && !c.oneIn(3) {
 				steps[len(steps)-1].stopAt, next.ending = atFirstSync, pick(c.dice, kill, kill, tearOne, cutShort, next.ending)
+			} else if !c.lab && c.oneIn(3) {
+				steps = append(steps, step{kind: shutDown, seed: c.dice.Uint64()})
 			}
 			steps = append(steps, next)
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/course/engine"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 type stepKind int
@@ -21,7 +23,12 @@ const (
 	compact
 	readAll
 	damage
+	shutDown // never in the lab
 )
+
+func (k stepKind) String() string {
+	return [...]string{"Open", "Commit", "Compact", "Get", "damage", "Close"}[k]
+}
 
 // step is one action, together with the reads that check the action. Any list of steps is a valid script.
 type step struct {
@@ -29,6 +36,7 @@ type step struct {
 	seed   uint64  // for all random choices within the step
 	ending ending  // restart: how the previous process ends
 	tear   *tear   // restart: if set, the flaw of tearOne or cutShort
+	glance bool    // restart: few keys are read, so the engine's caches stay cold
 	writes []write // commit
 	back   int     // compact: the distance below the store's revision
 	harm   *harm   // damage
@@ -41,6 +49,9 @@ type step struct {
 }
 
 const atFirstSync = -1
+
+// lastingFailuresMax ends a lasting fault outside the lab, where background work may retry until the disk works again.
+const lastingFailuresMax = 8
 
 // past is a list of steps, newest first.
 type past struct {
@@ -66,11 +77,19 @@ type world struct {
 	damaged bool
 	// lastRecord is the beginning of the bytes that the last Commit wrote.
 	lastRecord []byte
+	lastRead   *event // the newest read of a file; the trace omits the reads
 
 	// host and engine are nil without a process.
 	host   *host
 	engine engine.Engine
 	clock  *clock // nil unless the check measures time
+	// origin is a copy from before the process's Open. It is nil in the lab.
+	origin *world
+	closed bool // the last process has ended with Close
+	// Without revisions, the reads may leave the engine's state open. After a failed Commit, unsettled has the failed writes,
+	// which the next Commit repeats. After a failed read of a recovered store, undecided is set, and no Commit follows.
+	unsettled []write
+	undecided bool
 	progress
 }
 
@@ -81,6 +100,9 @@ type progress struct {
 	beforeCall int    // the operations of the step's earlier calls
 	written    []byte // the first SectorBytes
 	failing    disk.OpKind
+	failures   int           // of operations
+	call       string        // the newest call of the engine
+	reading    []read        // the reads of that call, while it runs
 	stopped    *world        // the copy at stopAt
 	watch      func(disk.Op) // may be nil
 }
@@ -88,12 +110,17 @@ type progress struct {
 func (c *checker) newWorld() *world {
 	w := &world{checker: c, model: newModel(), mem: disk.NewMem()}
 	w.mem.SetSpace(diskBytes)
+	if c.lab {
+		w.mem.SetSpace(labDiskBytes)
+	}
 	return w
 }
 
 // fork returns a copy without a process.
 func (w *world) fork() *world {
-	return &world{checker: w.checker, model: w.model, mem: w.mem.Clone(), past: w.past, trace: w.trace, damaged: w.damaged, lastRecord: w.lastRecord}
+	c := &world{checker: w.checker, model: w.model, mem: w.mem.Clone(), past: w.past, trace: w.trace, damaged: w.damaged, closed: w.closed, lastRecord: w.lastRecord}
+	c.fallback, c.lastRead = slices.Clip(c.fallback), w.lastRead
+	return c
 }
 
 // interrupted returns a copy in which the process has ended before the current operation.
@@ -114,6 +141,9 @@ func (w *world) before(op disk.Op) (fault disk.Fault) {
 	w.work += operationWork
 	w.operations++
 	limitOperations(w.operations - w.beforeCall)
+	if w.past.earlier == nil && !w.promises(SafeCreation) {
+		return fault
+	}
 	s := &w.past.step
 	if w.watch != nil && w.stopped == nil {
 		w.watch(op)
@@ -121,7 +151,9 @@ func (w *world) before(op disk.Op) (fault disk.Fault) {
 	if w.stopped == nil && (s.stopAt == w.operations || s.stopAt == atFirstSync && op.Kind == disk.OpSync) {
 		w.stopped = w.interrupted()
 	}
-	if s.failAt == w.operations || s.lasting && (op.Kind == w.failing || w.failing != 0 && s.seed%2 == 1 && op.Kind.Changes()) {
+	lasts := s.lasting && (w.lab || w.failures < lastingFailuresMax)
+	if w.allows(FailedOperations) && (s.failAt == w.operations || lasts && (op.Kind == w.failing || w.failing != 0 && s.seed%2 == 1 && op.Kind.Changes())) {
+		w.failures++
 		w.failing, fault.Err = op.Kind, disk.ErrIO
 		if op.Kind.Changes() && w.random.IntN(2) == 0 {
 			fault.Err = disk.ErrNoSpace
@@ -152,13 +184,23 @@ func (w *world) perform(s step, watch func(disk.Op)) {
 	case restart:
 		w.restart(s)
 	case commit:
-		w.commit(s.writes)
+		for _, writes := range w.calls(s.writes) {
+			if !w.commit(writes) {
+				break
+			}
+		}
 	case compact:
 		w.compact(s.back)
 	case readAll:
 		w.observe(w.allKeys(), 1000)
 	case damage:
 		w.inflict(s.harm)
+	case shutDown:
+		w.shutDown()
+	}
+	// After some steps, the background work overlaps the next step.
+	if !w.lab && w.engine != nil && s.kind != damage && s.seed>>1%4 != 0 {
+		w.running.settle()
 	}
 	if w.bounded && w.engine != nil {
 		w.checkSpace()
@@ -176,85 +218,169 @@ func (w *world) caught(p any) {
 	}
 	f, ok := p.(*failure)
 	if !ok {
-		f = crash(fmt.Sprint(p))
+		f = crash(w.call, fmt.Sprint(p))
 		f.stack = string(debug.Stack())
 	}
-	f.past, f.trace, w.failure = w.past, w.trace, f
+	if f.read == "" && len(w.reading) > 0 {
+		f.read = describeReads(w.reading)
+	} else if f.read == "" && w.call == "Revision" && f.verdict == crashed {
+		f.read = w.call
+	}
+	if f.read != "" {
+		w.record(&event{row: RowCall, text: f.read})
+	}
+	if f.answer != "" {
+		w.record(&event{row: RowResult, text: f.answer})
+	}
+	f.past, f.trace = w.past, w.trace
+	f.origin, w.failure = w.origin, f
 }
 
-func crash(message string) *failure {
+func crash(call, message string) *failure {
 	if i := strings.Index(message, "not written yet"); i >= 0 {
 		return &failure{verdict: Unwritten, reason: brief(message[i:])}
 	}
-	return &failure{verdict: crashed, rule: ruleCrash, reason: "the engine crashed: " + brief(message)}
+	return &failure{verdict: crashed, rule: ruleCrash, reason: fmt.Sprintf("the engine crashed in %s: %s", call, brief(message))}
 }
 
-// succeeded reports whether err is nil, and fails the check if no fault of the disk explains the error.
-func (w *world) succeeded(call string, err error) bool {
-	if err != nil && !w.host.faulted && !w.damaged {
-		panic(&failure{verdict: unsafe, rule: ruleAvailable, reason: fmt.Sprintf("%s failed, although no sector is damaged and this process has had no disk fault: %s", call, brief(err.Error()))})
+// call makes a call of the engine.
+func call[T any](w *world, name string, f func() (T, error)) (T, error) {
+	w.call = name
+	if w.lab {
+		return f()
 	}
-	return err == nil
+	var result, none T
+	var err error
+	if ended := w.running.call(name, func() { result, err = f() }); ended != nil {
+		return none, ended
+	}
+	return result, err
 }
 
-// returned is succeeded for a call that the trace shows.
+// do is call for a method that returns only an error.
+func (w *world) do(name string, f func() error) error {
+	_, err := call(w, name, func() (struct{}, error) { return struct{}{}, f() })
+	return err
+}
+
+// needless returns a failure for an error that no fault of the disk explains, and otherwise nil.
+func (w *world) needless(call string, err error) *failure {
+	if err == nil || w.host.faulted || w.damaged {
+		return nil
+	}
+	return &failure{verdict: unsafe, rule: ruleAvailable, detail: stackOf(err),
+		reason: fmt.Sprintf("%s failed, although no sector is damaged and this process has had no disk fault: %s", call, brief(err.Error()))}
+}
+
+// returned reports whether err is nil, and fails the check if the error is needless.
 func (w *world) returned(call string, err error) bool {
 	if err != nil {
 		w.record(&event{row: RowResult, text: call + " fails: " + brief(err.Error())})
 	}
-	return w.succeeded(call, err)
+	if f := w.needless(call, err); f != nil {
+		panic(f)
+	}
+	return err == nil
 }
 
 func (w *world) restart(s step) {
+	w.retire()
 	if w.trace != nil {
 		w.end(s.ending, s.tear)
 	}
+	w.crash()
 	if w.damaged {
 		w.doubtLastCommit()
 	}
-	w.engine, w.host = nil, newHost(w)
-	w.record(&event{row: RowCall, text: "Open"})
-	e, err := w.open(w.host, s.seed>>11) // 53 bits are exact in any JSON library
-	if !w.returned("Open", err) {
+	if !w.start(s.seed >> 11) { // 53 bits are exact in any JSON library
 		return
 	}
-	if w.engine = e; w.bounded {
+	if w.bounded {
 		w.checkRestart()
 	}
+	var noise int64
+	if s.glance {
+		noise = w.observe(sample(w.random, w.recentKeys(), 2), 1)
+	} else {
+		noise = w.observe(w.allKeys(), 24)
+	}
 	// No format stores random bytes in half of their size.
-	if noise := w.observe(w.allKeys(), 24); noise > 2*w.host.bytesRead+64 {
+	if noise > 2*w.host.bytesRead+64 {
 		panic(&failure{verdict: unsafe, rule: ruleOutside, reason: fmt.Sprintf(
 			"after a restart the engine returned %d bytes of random values, but had read only %d bytes from the disk; %s", noise, w.host.bytesRead, keepOnDisk)})
 	}
 }
 
-func (w *world) commit(writes []write) {
+// start begins a process, and reports whether Open has succeeded.
+func (w *world) start(random uint64) bool {
+	w.engine, w.host = nil, newHost(w)
+	w.closed = false
+	w.unsettled, w.undecided = nil, false
+	var files vfs.FS = w.host
+	if !w.lab {
+		w.origin, w.running = w.fork(), newProcess(w.host, random)
+		files = w.running
+		w.work += processWork
+	}
+	w.record(&event{row: RowCall, text: "Open"})
+	e, err := call(w, "Open", func() (engine.Engine, error) { return w.open(files, random) })
+	if !w.returned("Open", err) {
+		return false
+	}
+	w.engine = e
+	if !w.lab {
+		w.running.closer, _ = e.(io.Closer)
+	}
+	return true
+}
+
+// shutDown closes the engine, if the engine has Close.
+func (w *world) shutDown() {
+	closer := w.running.closer
+	if closer == nil {
+		return
+	}
+	w.engine, w.running.closer = nil, nil
+	w.record(&event{row: RowCall, text: "Close"})
+	w.closed = w.returned("Close", w.do("Close", closer.Close))
+}
+
+// commit reports whether the engine has acknowledged the writes.
+func (w *world) commit(writes []write) bool {
+	if w.undecided {
+		return false
+	}
+	if w.unsettled != nil {
+		writes = w.unsettled
+	}
 	var keys []string
-	writes, passed := slices.Clone(writes), make([]engine.Write, len(writes))
+	writes, passed := w.concrete(writes), make([]engine.Write, len(writes))
 	for i := range writes {
-		if writes[i][0].echo {
-			writes[i] = write{{key: writes[i][0].key, value: atEveryAlignment(w.lastRecord)}}
-		}
 		for _, c := range writes[i] {
 			passed[i] = append(passed[i], engine.Change{Key: c.key, Value: bytes.Clone(c.value), Delete: c.deletes})
 			keys, w.work = append(keys, c.key), w.work+itemWork+int64(len(c.value))
 		}
 	}
-	last := w.propose(writes)
+	last, e := w.propose(writes), w.engine
 	w.record(&event{row: RowCall, from: w.current, to: last})
-	if w.returned("Commit", w.engine.Commit(passed)) {
+	acknowledged := w.returned("Commit", w.do("Commit", func() error { return e.Commit(passed) }))
+	w.unsettled = nil
+	if acknowledged {
 		w.record(&event{row: RowResult, from: w.current, to: last})
-		w.acknowledge(last)
+		w.acknowledge(last, w.promises(Durable))
+	} else if !w.promises(Revisions) {
+		w.unsettled = writes
 	}
 	w.lastRecord = slices.Clip(w.written)
 	if len(w.possible) == 1 { // otherwise every key helps to tell the possible states apart
 		keys = sample(w.random, keys, 8)
 	}
 	w.observe(keys, 0)
+	return acknowledged
 }
 
 func (w *world) compact(back int) {
-	if int64(back) >= int64(w.current.revision) {
+	if int64(back) >= int64(w.current.revision) || !w.promises(History) {
 		return
 	}
 	revision := uint64(int64(w.current.revision) - int64(back))
@@ -263,7 +389,8 @@ func (w *world) compact(back int) {
 	if back >= 0 {
 		w.compactedMax = max(w.compactedMax, revision)
 	}
-	switch err := w.engine.Compact(revision); {
+	e := w.engine
+	switch err := w.do("Compact", func() error { return e.Compact(revision) }); {
 	case back < 0 && errors.Is(err, engine.ErrFuture), !w.returned(call, err):
 	case back < 0:
 		panic(&failure{verdict: unsafe, rule: ruleRead, reason: fmt.Sprintf("%s succeeded at revision %d, but must report a future revision", call, w.current.revision)})

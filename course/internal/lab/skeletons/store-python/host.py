@@ -147,7 +147,13 @@ def _exchange(fields: bytes) -> dict[str, Any]:
 def _refusal(error: Exception) -> dict[str, Any]:
     if isinstance(error, (Compacted, Future)):
         return {"error": "compacted" if isinstance(error, Compacted) else "future"}
-    return {"error": f"{type(error).__name__}: {error}"}
+    # Many errors are expected, so this traceback omits the source lines, which are slow to find.
+    frames = [f'  File "{f.f_code.co_filename}", line {line}, in {f.f_code.co_name}' for f, line in traceback.walk_tb(error.__traceback__)]
+    return {"error": "\n".join([_summary(error), "Traceback (most recent call last):", *frames])}
+
+
+def _summary(error: Exception) -> str:
+    return f"{type(error).__name__}: {error}".replace("\n", " ")
 
 
 def _get(store: Any, key: bytes, revision: int) -> bytes:
@@ -183,5 +189,5 @@ def serve(store_class: Callable[[Disk, int], Any]) -> None:
         except (StoreError, OSError) as error:
             reply = _fields(**_refusal(error))
         except Exception as error:
-            reply = _fields(crash=f"{type(error).__name__}: {error}\n" + "".join(traceback.format_tb(error.__traceback__)[1:][-6:]))
+            reply = _fields(crash=f"{_summary(error)}\n{traceback.format_exc()}")
         _send(reply)
