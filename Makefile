@@ -82,7 +82,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-packages lint lint-sources check test-grpc-go test-32-bit test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants mutants-generated torture torture-tls disk-faults guest procedures conformance differential migration clients grpc-check
 .PHONY: admission applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
-.PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
+.PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs crash-engines protocols peers pages secure
 
 help:
 	@awk -F ':.*## ' '/^##@/ {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -319,8 +319,13 @@ mutants-generated: ## mutation testing with mechanical bugs: dropped syncs, igno
 
 labs: ## grade the production code, the empty workspace and wrong solutions in every lab; try sim --bug (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v ./course/internal/lab -labs
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run LSM ./course/internal/lab/store -labs
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestSimBugOutsideCheckout ./sim/simcmd -labs
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run 'TestRaftLabEndToEnd|TestServiceInGo|TestStoreInGo' ./course -labs
+
+crash-engines: ## power cuts for Pebble, goleveldb and package wal, and two published bugs (minutes)
+	$(GO) test -C course/crashtest/engines -count=1 -timeout 0 -v ./...
+	$(GO) test -C course/crashtest/engines -count=1 -timeout 0 -v -modfile=before-fix.mod ./leveldb -before-fix
 
 protocols: ## try sim init and --protocol outside the checkout (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestProtocolOutsideCheckout ./sim/simcmd -labs

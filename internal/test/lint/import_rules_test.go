@@ -352,6 +352,8 @@ var rules = map[string]rule{
 		"sees a student's service and Raft only through their interfaces"},
 	"course/engine": {[]string{"vfs"},
 		"is copied into a student's workspace"},
+	"course/crashtest": {[]string{"course/engine", "course/internal/lab/picture", "course/internal/lab/store", "internal/laboratory/external", "vfs"},
+		"gives the checker of the lab store to other modules' tests; the adapters for public engines are a module of their own"},
 	"course/internal/lab/store": {[]string{"course/engine", "raft", "vfs", "wal", "internal/disk", "internal/disk/diskmodel"},
 		"sees a student's engine only through its interface and its disk, and measures the production WAL beside that engine"},
 	"course/internal/lab/picture": {[]string{"course/internal/lab/store", "internal/web/page"},
