@@ -64,7 +64,7 @@ const (
 	FailedOperations = Faults(store.FailedOperations) // any operation fails; a failed sync may drop the data
 	DamagedSectors   = Faults(store.DamagedSectors)   // one synced sector changes, or gets another sector's content
 
-	// Crashes has every outcome of a crash on a working disk.
+	// Crashes has the faults of a crash on a working disk.
 	Crashes = Kills | PowerCuts | TornWrites | GarbageSectors | ReorderedWrites | ReorderedNames | LostNames
 )
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/holdfast-db/holdfast/course/engine"
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
@@ -280,6 +281,30 @@ func TestMistakesOfAnAdapter(t *testing.T) {
 			t.Errorf("%+v is accepted", o)
 		}
 	}
+}
+
+type hangingEngine struct {
+	Engine
+	released chan struct{}
+}
+
+func (e hangingEngine) Commit([]Change) error {
+	<-e.released
+	return nil
+}
+
+func TestHangingCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		released := make(chan struct{})
+		defer close(released)
+		f := check(t, "restarts", func(disk Disk) (Engine, error) {
+			e, err := withFlaw("")(disk)
+			return hangingEngine{e, released}, err
+		}, Options{})
+		if f == nil || !strings.Contains(f.Reason, "Commit has neither returned") || !strings.Contains(f.String(), "hangingEngine.Commit") {
+			t.Errorf("got %v, want a hang with its stack", f)
+		}
+	})
 }
 
 func TestProgram(t *testing.T) {

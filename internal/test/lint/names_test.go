@@ -20,6 +20,7 @@ var elsewhere = map[string]string{
 	"server/etcdserver/v3_server.go": "etcd's",
 	"server/storage/wal/decoder.go":  "etcd's",
 	"snap/db.go":                     "etcd's",
+	"failure.txt":                    "written by package crashtest",
 	"history.txt":                    "Jepsen's",
 	"known_SUITE.txt":                "SUITE stands for a name",
 	"seed-7.stacks.txt":              "written by the simulator",

@@ -52,12 +52,12 @@ type savedChange struct {
 }
 
 type savedStep struct {
-	Kind            stepKind
-	Seed            uint64
-	Writes          [][]savedChange `json:",omitempty"`
-	Back, FailAt    int             `json:",omitempty"`
-	Lasting, Glance bool            `json:",omitempty"`
-	Harm            *savedHarm      `json:",omitempty"`
+	Kind                  stepKind
+	Seed                  uint64
+	Writes                [][]savedChange `json:",omitempty"`
+	Back, FailAt          int             `json:",omitempty"`
+	Lasting, Full, Glance bool            `json:",omitempty"`
+	Harm                  *savedHarm      `json:",omitempty"`
 }
 
 type savedHarm struct {
@@ -82,7 +82,7 @@ func loadWrite(changes []savedChange) (w write) {
 }
 
 func saveStep(s step) savedStep {
-	saved := savedStep{Kind: s.kind, Seed: s.seed, Back: s.back, FailAt: s.failAt, Lasting: s.lasting, Glance: s.glance}
+	saved := savedStep{Kind: s.kind, Seed: s.seed, Back: s.back, FailAt: s.failAt, Lasting: s.lasting, Full: s.full, Glance: s.glance}
 	for _, w := range s.writes {
 		saved.Writes = append(saved.Writes, saveWrite(w))
 	}
@@ -93,7 +93,7 @@ func saveStep(s step) savedStep {
 }
 
 func (saved savedStep) load() step {
-	s := step{kind: saved.Kind, seed: saved.Seed, back: saved.Back, failAt: saved.FailAt, lasting: saved.Lasting, glance: saved.Glance}
+	s := step{kind: saved.Kind, seed: saved.Seed, back: saved.Back, failAt: saved.FailAt, lasting: saved.Lasting, full: saved.Full, glance: saved.Glance}
 	for _, w := range saved.Writes {
 		s.writes = append(s.writes, loadWrite(w))
 	}

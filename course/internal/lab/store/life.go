@@ -285,7 +285,7 @@ func lateErrors(c *checker, script []step, l workload, work int64) {
 	// A trial repeats its process from the start, so a point late in the process must be of a class that occurs only late.
 	wanted := func(p *point) bool { return p.operation > 0 && p.cost <= cheapest[p.class]*5/4+4<<20 }
 	c.plan(points, sweep{work: work, rounds: 3, wanted: wanted, trial: func(p *point, round int) {
-		w := c.failAt(p, script)
+		w := c.failAt(p, script, round)
 		early := w.fork()
 		if c.oneIn(3) {
 			w.resume(script[p.index+1:], 12, func() bool { return true })

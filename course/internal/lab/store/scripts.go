@@ -90,6 +90,7 @@ func (c *checker) afterFailure(p *point) *world {
 	w, script := c.newWorld(), p.world.past.script()
 	last := &script[len(script)-1]
 	last.stopAt, last.failAt = 0, p.operation
+	last.full = c.oneIn(2)
 	w.play(script...)
 	return w
 }
@@ -117,7 +118,7 @@ func (c *checker) failOpen(from *world) {
 	open := c.restart(kill)
 	for _, p := range from.fork().points(open) {
 		w := from.fork()
-		open.failAt = p.operation
+		open.failAt, open.full = p.operation, c.oneIn(2)
 		if w.play(open); w.engine != nil {
 			shown := w.fork()
 			w.play(c.commit(write{c.put("b", 8)}))

@@ -164,11 +164,13 @@ func (c *checker) untilCheckpoint(w *world, l workload) {
 }
 
 // failAt returns a world in which the point's operation has failed. The process continues after the error, so failAt
-// repeats the script from the start of that process.
-func (c *checker) failAt(p *point, script []step) *world {
+// repeats the script from the start of that process. The rounds alternate between the two errors, and begin with the
+// likelier error of the operation.
+func (c *checker) failAt(p *point, script []step, round int) *world {
 	w, failing := p.start.world.fork(), script[p.index]
 	failing.stopAt = 0
-	failing.failAt, failing.lasting = p.operation, c.oneIn(4)
+	failing.failAt, failing.lasting = p.operation, round > 0 && c.oneIn(3)
+	failing.full = (round%2 == 0) == (p.kind == disk.OpWrite || p.kind == disk.OpCreate || p.kind == disk.OpAllocate)
 	if failing.kind != restart { // whose seed also decides the previous power cut
 		failing.seed = c.dice.Uint64()
 	}
@@ -181,8 +183,8 @@ func (c *checker) failAt(p *point, script []step) *world {
 func diskErrors(kinds ...disk.OpKind) search {
 	wanted := func(p *point) bool { return slices.Contains(kinds, p.kind) }
 	return func(c *checker, script []step, l workload, work int64) {
-		c.plan(c.survey(script), sweep{work: work, wanted: wanted, trial: func(p *point, _ int) {
-			w := c.failAt(p, script)
+		c.plan(c.survey(script), sweep{work: work, rounds: 3, wanted: wanted, trial: func(p *point, round int) {
+			w := c.failAt(p, script, round)
 			early := w.fork()
 			if p.step == compact && c.oneIn(2) {
 				w.play(c.compact(script[p.index].back))

@@ -46,6 +46,8 @@ type step struct {
 	// too, and with an odd seed also all its later changes, such as an attempt to undo.
 	failAt  int
 	lasting bool
+	// full makes a failing change report a full disk rather than an I/O error.
+	full bool
 }
 
 const atFirstSync = -1
@@ -155,7 +157,7 @@ func (w *world) before(op disk.Op) (fault disk.Fault) {
 	if w.allows(FailedOperations) && (s.failAt == w.operations || lasts && (op.Kind == w.failing || w.failing != 0 && s.seed%2 == 1 && op.Kind.Changes())) {
 		w.failures++
 		w.failing, fault.Err = op.Kind, disk.ErrIO
-		if op.Kind.Changes() && w.random.IntN(2) == 0 {
+		if op.Kind.Changes() && s.full {
 			fault.Err = disk.ErrNoSpace
 		}
 		if op.Kind == disk.OpWrite && op.Size > 0 && w.random.IntN(4) > 0 {
