@@ -38,6 +38,7 @@ var lsmMistakes = [][2]string{
 	{"rollover-pointer-not-synced", "long-process-cuts"},
 	{"rollover-rename-not-synced", "long-process-cuts"},
 	{"short-write-stays", "failed-writes"},
+	{"sweep-before-new-manifest", "failed-syncs"},
 	{"tombstone-always-dropped", "long-life"},
 }
 

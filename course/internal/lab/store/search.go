@@ -195,10 +195,26 @@ func diskErrors(kinds ...disk.OpKind) search {
 			if c.oneIn(8) {
 				c.untilCheckpoint(w, l)
 			}
-			early.play(c.restart(pick(c.dice, loseAll, c.anyCut(early))))
+			early.fork().play(c.restart(pick(c.dice, loseAll, c.anyCut(early))))
 			c.aftermath(w.fork(), pick(c.dice, loseAll, c.anyCut(w)), l)
 			c.aftermath(w.fork(), kill, l)
+			if p.kind == disk.OpSync {
+				c.cutAfterCleanup(early)
+			}
 		}})
+	}
+}
+
+// cutAfterCleanup kills the process, and cuts the power at the first sync after the next Open has discarded something.
+// That Open may have relied on data whose sync has failed.
+func (c *checker) cutAfterCleanup(w *world) {
+	discarded := false
+	for _, p := range w.fork().points(c.restart(kill)) {
+		if discarded && (p.kind == disk.OpSync || p.kind == disk.OpSyncDir) {
+			p.world.play(c.restart(loseData))
+			return
+		}
+		discarded = discarded || discards(p.op)
 	}
 }
 
