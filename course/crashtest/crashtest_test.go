@@ -116,7 +116,7 @@ func TestGuaranteesAndFaults(t *testing.T) {
 		{"no sync before the rename", "power-cuts", Options{Guarantees: Durable | SafeCreation, Faults: Crashes &^ ReorderedNames}, passes},
 		{"no sync before the rename", "power-cuts", Options{Guarantees: Durable}, passes},
 
-		{"a sync is retried", "failed-syncs", Options{Faults: Crashes | FailedOperations}, PowerCuts | FailedOperations},
+		{"a sync is retried", "failed-syncs", Options{Faults: Crashes&^Kills | FailedOperations}, PowerCuts | FailedOperations},
 	} {
 		t.Run(c.flaw+"/"+c.check, func(t *testing.T) {
 			f := check(t, c.check, withFlaw(c.flaw), c.o)
