@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"runtime/pprof"
+	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/vfs"
@@ -88,8 +90,9 @@ func (p *process) call(name string, f func()) error {
 			return nil
 		}
 	}
-	stacks := make([]byte, 64<<10)
-	panic(&failure{verdict: Limit, rule: ruleProgram, stack: string(stacks[:runtime.Stack(stacks, true)]),
+	var stacks strings.Builder
+	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1) // which prints equal stacks once; a Builder has no errors
+	panic(&failure{verdict: Limit, rule: ruleProgram, stack: stacks.String(),
 		reason: fmt.Sprintf("%s has neither returned nor used the disk for %d seconds; look for a deadlock", name, hangSeconds)})
 }
 
