@@ -78,10 +78,10 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
 .PHONY: test-long test-steps test-servers test-background test-modules lint-format
-.PHONY: test-commands test-simulator test-others test-applications test-failures test-scripts scripts
+.PHONY: test-commands test-simulator test-others test-applications test-failures test-sick-members test-scripts scripts
 .PHONY: test-packages lint lint-sources check test-grpc-go test-32-bit test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-coverage sim-operators sim-networks experiments mutants mutants-generated torture torture-tls disk-faults guest procedures conformance differential migration clients grpc-check
-.PHONY: admission applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
+.PHONY: admission applications failures sick-members bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs crash-engines protocols peers pages secure
 
 help:
@@ -147,6 +147,7 @@ test-steps: test
 	$(MAKE) -j 2 test-servers test-background
 	$(call step,applications) $(MAKE) test-applications
 	$(call step,failures) $(MAKE) test-failures
+	$(call step,sick-members) $(MAKE) test-sick-members
 	$(call step,scripts) $(MAKE) test-scripts
 
 test-servers:
@@ -206,6 +207,10 @@ test-applications:
 test-failures:
 	@if [ "$$(git rev-parse --is-shallow-repository)" = false ]; then $(MAKE) failures FAILURES_ARGS='-run "no-quorum.(plain|password-tls)"'; \
 	else echo "test-failures: skipped, because this clone lacks the previous release"; fi
+
+test-sick-members:
+	@if [ "$$(uname)" = Linux ]; then $(MAKE) sick-members SICK_ARGS='-sample -server holdfast -run full-disk-past'; \
+	else echo "test-sick-members: skipped, because it needs Linux"; fi
 
 test-scripts:
 	@if [ "$$(uname) $$(git rev-parse --is-shallow-repository)" = 'Linux false' ]; then $(MAKE) scripts SCRIPTS_ARGS=-sample; \
@@ -352,6 +357,9 @@ applications: ## client libraries through restarts and other events, on Holdfast
 
 failures: ## every RPC without a quorum, with a hung disk and so on, on Holdfast, its last release and etcd (needs strace); FAILURES_ARGS='-run stop'
 	$(GO) run ./internal/test/failures $(FAILURES_ARGS)
+
+sick-members: ## clients of a cluster with one sick member, against a killed member and etcd (needs Maven, strace); SICK_ARGS='-run full -v'
+	$(GO) run ./internal/test/sick $(SICK_ARGS)
 
 conformance: ## etcd's client test suite; CONFORMANCE='-run TestKV -v'
 	$(GO) test -C internal/test/conformance/embedding -count=1 .

@@ -28,14 +28,7 @@ var allUses = []string{configuration, reload, discovery, lock, election, tasks}
 var libraries = []*library{{
 	Program: clients.Program{Name: "go"}, uses: allUses, rival: "jetcd",
 }, {
-	Program: clients.Program{
-		Name: "jetcd", Needs: []string{"mvn", "javac", "java"}, Files: []string{"jetcd/pom.xml", "jetcd/Application.java"},
-		Install: [][]string{
-			{"mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", "-DoutputDirectory=lib"},
-			{"javac", "-proc:none", "-Xlint:all,-classfile", "-Werror", "-cp", "lib/*", "Application.java"},
-		},
-	},
-	uses: allUses, rival: "go",
+	Program: clients.Jetcd("jetcd", "Application.java"), uses: allUses, rival: "go",
 	command: []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", ".:lib/*", "Application"},
 }, {
 	Program: clients.Program{

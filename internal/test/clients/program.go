@@ -19,6 +19,17 @@ type Program struct {
 	Install [][]string // commands, which run among the copies
 }
 
+// Jetcd returns a Java program whose source file and pom.xml are in testdata/jetcd. Its class path is ".:lib/*".
+func Jetcd(name, source string) Program {
+	return Program{
+		Name: name, Needs: []string{"mvn", "javac", "java"}, Files: []string{"jetcd/pom.xml", "jetcd/" + source},
+		Install: [][]string{
+			{"mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", "-DoutputDirectory=lib"},
+			{"javac", "-proc:none", "-Xlint:all,-classfile", "-Werror", "-cp", "lib/*", source},
+		},
+	}
+}
+
 // Installed returns the directory of the installed program, and installs it first
 // if need be. The directory's name depends on the program's files.
 func (p *Program) Installed(ctx context.Context, testdata string) (string, error) {

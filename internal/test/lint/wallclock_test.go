@@ -24,6 +24,8 @@ var wallClocks = map[string]string{
 	"server/token/jwt.go":                      "a JWT says in wall time when it ends (RFC 7519): a step makes clients log in again, or lets a token live on",
 	"internal/base/pki/authority.go":           "`holdfast cert` dates what it signs, as X.509 asks",
 	"server/internal/machine/machine_linux.go": "compares two file times, which have no monotonic reading",
+	"internal/test/sick/client.go":             "dates a test's requests, on the clock that a Java process shares",
+	"internal/test/sick/trial.go":              "reads those dates",
 	"sim/torturecmd/torture.go":                "a seed, printed",
 	"ctl/internal/archive/format.go":           "an archive dates its entries; their order comes from the log, and retention also needs the monotonic clock",
 }

@@ -79,6 +79,7 @@ var checks = []check{
 	{name: "differential-tls", subject: api, command: "make differential TLS=1"},
 	{name: "applications", subject: api, needs: []need{linux, maven, node, python}},
 	{name: "failures", subject: api, needs: []need{linux, history, program("strace")}},
+	{name: "sick-members", subject: "readiness, disk faults, the proxies", needs: []need{linux, maven, program("strace"), program("prlimit")}},
 	{name: "scripts", subject: "a command", needs: []need{linux, history}},
 	{name: "migration", subject: "server/interchange, import, restore", needs: []need{debian}},
 	{name: "bystanders", subject: "how requests wait, the cost of an operation", needs: []need{linux, history}},

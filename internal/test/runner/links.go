@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
 )
@@ -52,6 +53,14 @@ func (t *Trial) setLinks(blocked bool, n int, others []int) {
 	for _, other := range others {
 		t.block(blocked, n, other)
 		t.block(blocked, other, n)
+	}
+}
+
+// Delay delays all bytes between a member and each of the others. A connection then carries at most 2 MiB per delay.
+func (t *Trial) Delay(delay time.Duration, n int, others ...int) {
+	for _, other := range others {
+		in, out := faultnet.Direction{From: asDialer(other), To: n}, faultnet.Direction{From: asDialer(n), To: other}
+		t.Network.SetDelay(delay, in, in.Reverse(), out, out.Reverse())
 	}
 }
 

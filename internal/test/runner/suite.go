@@ -1,5 +1,5 @@
 // Package runner performs the same steps on real clusters of Holdfast and of etcd, for the commands diskfaults,
-// procedures, applications, failures, bystanders and scripts. It needs no privileges, and its proxies need Linux. Each command
+// procedures, applications, failures, sick, bystanders and scripts. It needs no privileges, and its proxies need Linux. Each command
 // lists its flags with -h, and its make target passes them on, as in make procedures PROCEDURES_ARGS='-run ^restore -v'.
 //
 // After the last step, a member serves if within 30 seconds it accepts a write and returns every acknowledged key in a
