@@ -67,6 +67,7 @@ func TestConfigErrors(t *testing.T) {
 		{"election too short", func(c *Config) { c.ElectionMS = 499 }, "--election-timeout[499ms] should be at least as 5 times as --heartbeat-interval[100ms]"},
 		{"election just long enough", func(c *Config) { c.ElectionMS = 500 }, ""},
 		{"priority too low", func(c *Config) { c.LeaderPriority = -1_000_001 }, "--leader-priority=-1000001 is out of range"},
+		{"failover ID without a value", func(c *Config) { c.ForceFailoverID = "--name=n1" }, "looks like another flag"},
 		{"binary failover ID", func(c *Config) { c.ForceFailoverID = "\xff" }, "--force-failover-id is longer than 256 bytes or isn't UTF-8 text"},
 		{"election too long", func(c *Config) { c.ElectionMS = 50_001 }, "--election-timeout[50001ms] is too long, and should be set less than 50000ms"},
 		{"no operations", func(c *Config) { c.MaxTxnOps = 0 }, "--max-txn-ops must be >0"},

@@ -54,7 +54,7 @@ func (p *Proxy) newReadiness(m *member) *readiness {
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			conn, err := p.dial(ctx, address)
 			if err != nil {
-				return nil, fmt.Errorf("%w: %w", steering.ErrUnreachable, err)
+				return nil, p.dialFailure(ctx, m, err)
 			}
 			return conn, nil
 		},
@@ -62,6 +62,18 @@ func (p *Proxy) newReadiness(m *member) *readiness {
 		TLSClientConfig:     &tls.Config{InsecureSkipVerify: true},
 		TLSHandshakeTimeout: dialTimeout,
 	}}
+}
+
+// dialFailure classifies a check that couldn't connect. If the endpoint itself accepts connections, HealthPort is wrong.
+func (p *Proxy) dialFailure(ctx context.Context, m *member, cause error) error {
+	if p.HealthPort != 0 {
+		conn, err := p.dial(ctx, m.Address)
+		if err == nil {
+			conn.Close()
+			return cause
+		}
+	}
+	return fmt.Errorf("%w: %w", steering.ErrUnreachable, cause)
 }
 
 // check implements steering.Check.

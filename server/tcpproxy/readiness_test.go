@@ -221,6 +221,17 @@ func TestHealthPort(t *testing.T) {
 	}
 }
 
+func TestClosedHealthPortIsReported(t *testing.T) {
+	t.Parallel()
+	a := startWebMember(t, "a", "127.0.0.1:0", nil)
+	closed := netip.MustParseAddrPort(proc.UnusedAddress(t)).Port()
+	p := startProxyWith(t, func(p *Proxy) { p.HealthPort = closed }, a.address(), a.address())
+	poll.Until(t, "advice", func() bool { return strings.Contains(p.log.String(), "--health-port") })
+	if got := nameAt(dial(t, p.address())); got != "a" {
+		t.Errorf("%q responded", got)
+	}
+}
+
 // A restarted member replaces a sick member, although its next probe is an hour away.
 func TestRestartedMemberReplacesSickMember(t *testing.T) {
 	t.Parallel()

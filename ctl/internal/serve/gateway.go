@@ -102,6 +102,9 @@ func (f *gatewayFlags) start(ctx context.Context, log *slog.Logger) error {
 	if err := notItself(ctx, f.listen, endpoints); err != nil {
 		return cli.ExitWith(cli.ExitConfig, err)
 	}
+	if err := f.checkHealthPort(endpoints); err != nil {
+		return cli.ExitWith(cli.ExitConfig, err)
+	}
 	l, err := net.Listen("tcp", f.listen)
 	if err != nil {
 		return cli.ExitWith(cli.ExitConfig, err)
@@ -148,6 +151,22 @@ func hostOf(endpoint string) string {
 		return u.Host
 	}
 	return endpoint
+}
+
+// checkHealthPort refuses a port at which one member's health would stand for another's.
+func (f *gatewayFlags) checkHealthPort(endpoints []tcpproxy.Endpoint) error {
+	onHost := map[string]string{}
+	for _, e := range endpoints {
+		host, _, err := net.SplitHostPort(e.Address)
+		if f.healthPort == 0 || err != nil {
+			continue
+		}
+		if other, found := onHost[host]; found && other != e.Address {
+			return fmt.Errorf("--health-port can't tell %s from %s, because they share a host; give each member its own address, or remove the flag", other, e.Address)
+		}
+		onHost[host] = e.Address
+	}
+	return nil
 }
 
 // notItself refuses an endpoint that is the gateway itself: each connection would

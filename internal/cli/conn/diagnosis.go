@@ -292,7 +292,7 @@ func (d *Diagnosis) webFault(ctx context.Context, err error) error {
 	case errors.As(err, &dialing) && dialing.Op == "dial":
 		return d.dialFault(ctx, err)
 	case ctx.Err() != nil:
-		return fmt.Errorf("%s did not respond in time: its machine or disk is hung, or a firewall blocks the connection (%w)", address, err)
+		return fmt.Errorf("%s did not respond in time: its machine or disk is hung, its connection limit is reached, or a firewall blocks the connection (%w)", address, err)
 	case d.Secure != nil:
 		return d.tlsFault(ctx, err)
 	case d.speaksTLS(ctx):

@@ -222,6 +222,8 @@ func (s *Settings) checkFailover() error {
 		return fmt.Errorf("--leader-priority=%d is out of range; use a number from -%d to %[2]d", s.LeaderPriority, leaderPriorityMax)
 	case len(s.ForceFailoverID) > failoverIDBytesMax || !utf8.ValidString(s.ForceFailoverID):
 		return fmt.Errorf("--force-failover-id is longer than %d bytes or isn't UTF-8 text; use a value such as a UUID or the time of the failover", failoverIDBytesMax)
+	case strings.HasPrefix(s.ForceFailoverID, "--"): // an empty shell variable lets the flag take the next flag as its value
+		return fmt.Errorf("--force-failover-id has the value %q, which looks like another flag; give the failover a value, or remove the setting", s.ForceFailoverID)
 	}
 	return nil
 }
