@@ -12,10 +12,8 @@ import (
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/balancer/endpointsharding"
 	"google.golang.org/grpc/balancer/pickfirst"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/serviceconfig"
-	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/server/internal/steering"
 )
@@ -169,13 +167,15 @@ func (p *healthPicker) Pick(info balancer.PickInfo) (balancer.PickResult, error)
 	return result, err
 }
 
+// pickAddress makes a check wait for the next picker if this picker lacks the member: a member's checks begin before
+// gRPC has the picker that lists the member, and end when the connection closes.
 func (p *healthPicker) pickAddress(info balancer.PickInfo, address string) (balancer.PickResult, error) {
 	for _, m := range p.members {
 		if m.address == address {
 			return m.picker.Pick(info)
 		}
 	}
-	return balancer.PickResult{}, status.Error(codes.Unavailable, "the connection is closed")
+	return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 }
 
 // next returns the members with the best rank in turn.

@@ -2,6 +2,7 @@ package grpcproxy
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net"
@@ -15,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
@@ -256,5 +258,25 @@ func TestNewCallsFollowChecks(t *testing.T) {
 				t.Errorf("the member got %d of 4 calls, want %d", got, c.calls)
 			}
 		})
+	}
+}
+
+// A member's first check can begin before gRPC has the picker that lists the member. That check must not fail.
+func TestCheckWaitsForItsConnection(t *testing.T) {
+	t.Parallel()
+	first, second := startStubMember(t), startStubMember(t)
+	config := &Config{Endpoints: []string{first.endpoint}, Log: slog.New(slog.DiscardHandler)}
+	client := must(dialMembers(config, func() *tls.Config { return nil }))(t)
+	defer client.Close()
+	ctx := testContext(t)
+	conn := client.ActiveConnection()
+	poll.Until(t, "the first connection", func() bool { return conn.GetState() == connectivity.Ready })
+
+	r := &readiness{conn: conn, address: second.endpoint}
+	result := make(chan error, 1)
+	go func() { result <- r.check(ctx) }()
+	client.SetEndpoints(first.endpoint, second.endpoint)
+	if err := <-result; err != nil {
+		t.Errorf("the check of a healthy member: %v", err)
 	}
 }
