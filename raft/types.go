@@ -153,7 +153,7 @@ type MessageType uint8
 //	AppendEntries       leader → member    Prev, Stamp, Entries, Commit, Match (Raft §5.3)
 //	AppendEntriesReply  member → leader    Match, Commit (only with lazy commit, see lazy_commit.go);
 //	                                       on rejection: Reject, RejectedPrev, Hint
-//	Heartbeat           leader → member    Commit (≤ the member's match), Round, Match
+//	Heartbeat           leader → member    Commit (≤ the member's match), Round, Match, Reject
 //	HeartbeatReply      member → leader    Round; Reject: the member's disk is nearly full (disk_space.go)
 //	InstallSnapshot     leader → member    Snapshot: the file was received by the driver (Raft §7)
 //	TimeoutNow          leader → voter     —                         (thesis §3.10)

@@ -18,6 +18,8 @@ type Config struct {
 	// replaced with the cluster's member list; 0 disables this.
 	Endpoints []string
 	AutoSync  time.Duration
+	// IgnoreHealth disables the checks of the members' health.
+	IgnoreHealth bool
 	// MembersTLS configures connections to members. If it is nil, each endpoint's scheme determines whether TLS is
 	// used.
 	MembersTLS *tls.Config

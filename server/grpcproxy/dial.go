@@ -35,6 +35,7 @@ func dialMembers(c *Config, secure func() *tls.Config) (*clientv3.Client, error)
 		config.DialOptions = append(config.DialOptions, redial.Credentials(secure))
 	}
 	balancing := &balancerConfig{monitor: steering.NewMonitor(c.Log)}
+	balancing.monitor.Off = c.IgnoreHealth
 	options, done := balancing.dialOptions()
 	defer done()
 	config.DialOptions = append(config.DialOptions, options...)

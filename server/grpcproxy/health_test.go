@@ -135,6 +135,11 @@ func (m *stubMember) Put(ctx context.Context, _ *pb.PutRequest) (*pb.PutResponse
 	return &pb.PutResponse{}, nil
 }
 
+func (m *stubMember) Txn(ctx context.Context, _ *pb.TxnRequest) (*pb.TxnResponse, error) {
+	m.serve(ctx, &m.calls)
+	return &pb.TxnResponse{}, nil
+}
+
 func (m *stubMember) Range(ctx context.Context, _ *pb.RangeRequest) (*pb.RangeResponse, error) {
 	m.serve(ctx, &m.calls)
 	return &pb.RangeResponse{}, nil
@@ -187,6 +192,10 @@ func TestCallsOnHungMember(t *testing.T) {
 	}{
 		"write": {want: codes.Unavailable, call: func(ctx context.Context, c *clientv3.Client) error {
 			_, err := c.Put(ctx, "k", "v")
+			return err
+		}},
+		"long transaction": {waits: true, call: func(ctx context.Context, c *clientv3.Client) error {
+			_, err := c.Txn(ctx).Then(clientv3.OpPut("k", "v")).Commit()
 			return err
 		}},
 		"read": {repeated: 1, call: func(ctx context.Context, c *clientv3.Client) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -18,6 +19,9 @@ import (
 // errEvicted ends a call on an unhealthy member. It has the code of a broken connection, so the proxy and its clients
 // repeat the same calls as after a member's crash.
 var errEvicted = status.Error(codes.Unavailable, "holdfast: the proxy left an unhealthy member; a write may still take effect")
+
+// longWriteGrace lets a write outlast the members' default request timeout, after which a live member responds.
+const longWriteGrace = 7 * time.Second
 
 // memberCall is a call to a member, which ends if the member is evicted. The picker finds the call in its context.
 type memberCall struct {
@@ -45,6 +49,9 @@ func (c *memberCall) bind(m *steering.Member, method string) (release func() boo
 	case method == pb.Lease_LeaseKeepAlive_FullMethodName:
 		// A short lease would expire before the eviction.
 		return context.AfterFunc(m.Late(), end)
+	case method == pb.KV_Txn_FullMethodName || method == pb.KV_DeleteRange_FullMethodName:
+		// The call itself may be the long command that delays the member's checks.
+		return context.AfterFunc(m.Evicted(), func() { time.AfterFunc(longWriteGrace, end) })
 	}
 	return context.AfterFunc(m.Evicted(), end)
 }

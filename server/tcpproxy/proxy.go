@@ -27,7 +27,9 @@ type Proxy struct {
 	Endpoints  []Endpoint
 	RetryDelay time.Duration // time between probes of an endpoint that is set aside
 	HealthPort uint16        // port of /readyz on each endpoint's host; 0 for the endpoint's own port
-	Log        *slog.Logger
+	// IgnoreHealth disables the checks of /readyz.
+	IgnoreHealth bool
+	Log          *slog.Logger
 
 	pool *pool
 	dial func(ctx context.Context, address string) (net.Conn, error) // nil: TCP; for tests

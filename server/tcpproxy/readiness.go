@@ -32,6 +32,7 @@ type readiness struct {
 // followHealth starts the checks of all members. They end with ctx.
 func (p *Proxy) followHealth(ctx context.Context) {
 	monitor := steering.NewMonitor(p.Log)
+	monitor.Off = p.IgnoreHealth
 	for _, m := range p.pool.members {
 		m.health = monitor.Add(m.Address)
 	}

@@ -221,6 +221,19 @@ func TestHealthPort(t *testing.T) {
 	}
 }
 
+func TestIgnoreHealth(t *testing.T) {
+	t.Parallel()
+	a, b := startWebMember(t, "a", "127.0.0.1:0", nil), startWebMember(t, "b", "127.0.0.1:0", nil)
+	a.status.Store(http.StatusServiceUnavailable)
+	p := startProxyWith(t, func(p *Proxy) { p.IgnoreHealth = true }, a.address(), b.address())
+	clock := startWebMember(t, "c", "127.0.0.1:0", nil) // checked by a proxy with the default settings
+	startProxy(t, time.Minute, clock.address(), clock.address())
+	clock.awaitChecks(t, 4)
+	if got := nextNames(func() net.Conn { return dial(t, p.address()) }); got != "abab" || a.checks.Load() != 0 {
+		t.Errorf("%q responded, after %d checks", got, a.checks.Load())
+	}
+}
+
 func TestClosedHealthPortIsReported(t *testing.T) {
 	t.Parallel()
 	a := startWebMember(t, "a", "127.0.0.1:0", nil)

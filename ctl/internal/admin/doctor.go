@@ -33,9 +33,9 @@ running. It reads the settings from --config-file, ETCD_* variables and the flag
 and connects with the member's certificates unless --endpoints is given. To measure fsync
 latency, it writes a small temporary file in the WAL directory.
 
-Standard error gets the round trip and the resets of each link between members, and notices
-about a distant leader, a link that keeps resetting, settings that differ between members, and
-a member that is near its connection limit.
+Standard error gets notices about a distant leader, a link that keeps resetting, settings that
+differ between members, and a member that is near its connection limit. At a terminal, or with
+--links, it also gets the round trip and the resets of each link between members.
 
 The exit code is 1 if there is a problem or a warning. A notice is advice only.`
 
@@ -66,6 +66,7 @@ func newDoctor() *cobra.Command {
 		Args: cobra.ArbitraryArgs,
 	}
 	f.bind(cmd)
+	links := cmd.Flags().Bool("links", false, "print each link's round trip and resets, even if standard error is no terminal")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
 		if err != nil {
@@ -76,6 +77,7 @@ func newDoctor() *cobra.Command {
 			return err
 		}
 		d := &doctor{flags: &f.ClientFlags, config: set.Config, out: out, notes: cmd.ErrOrStderr()}
+		d.showLinks = *links || cli.IsTerminal(d.notes) && !out.JSON
 		d.examine(cmd.Context())
 		return d.finish()
 	})
@@ -116,10 +118,12 @@ type doctor struct {
 	config server.Config
 	out    *cli.Printer
 	notes  io.Writer // see notes.go
-	found  []finding
-	rows   []memberStatus // of the cluster
-	pages  []metricsPage
-	doubts []doubt
+	// showLinks adds the links' measurements to the notes. A script's healthy cluster has no notes unless the script asks.
+	showLinks bool
+	found     []finding
+	rows      []memberStatus // of the cluster
+	pages     []metricsPage
+	doubts    []doubt
 
 	bundles []bundle
 	inUse   []*x509.Certificate // the chains of the checked files, and of this command's connections

@@ -35,10 +35,10 @@ func connectionNotes(rows []memberStatus) (notes []Finding) {
 	return notes
 }
 
-// writeNotes prints the measurements of each link, and the notes. With -o json, a cluster without notes prints nothing.
+// writeNotes prints the measurements of each link, and the notes.
 func (d *doctor) writeNotes() {
 	for _, l := range linksOf(d.rows) {
-		if text := l.measurements(); text != "" && !d.out.JSON {
+		if text := l.measurements(); text != "" && d.showLinks {
 			writeFinding(d.notes, finding{Level: "info", About: "link", Found: l.name() + ": " + text})
 		}
 	}

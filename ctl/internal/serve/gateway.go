@@ -44,13 +44,16 @@ const gatewayExample = `  # three members behind one address
   # members from DNS: the SRV records of _etcd-client-ssl._tcp.example.com
   holdfast gateway start --discovery-srv example.com --trusted-ca-file ca.crt`
 
+const ignoreHealthUsage = "don't check the members' health; use every member that accepts connections"
+
 type gatewayFlags struct {
-	listen     string
-	endpoints  []string
-	discovery  conn.DiscoveryFlags
-	ca         string
-	retryDelay time.Duration
-	healthPort uint16
+	ignoreHealth bool
+	listen       string
+	endpoints    []string
+	discovery    conn.DiscoveryFlags
+	ca           string
+	retryDelay   time.Duration
+	healthPort   uint16
 }
 
 func newGateway() *cobra.Command {
@@ -68,6 +71,7 @@ func newGatewayStart() *cobra.Command {
 	cmd.Flags().StringVar(&f.ca, "trusted-ca-file", "", "CA certificates (PEM) for verifying the endpoints from DNS")
 	cmd.Flags().DurationVar(&f.retryDelay, "retry-delay", time.Minute, "delay before a failed endpoint is retried")
 	cmd.Flags().Uint16Var(&f.healthPort, "health-port", 0, "port of /readyz on each endpoint's host (0: the endpoint's own port)")
+	cmd.Flags().BoolVar(&f.ignoreHealth, "ignore-health", false, ignoreHealthUsage)
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) error {
 		ctx, log, done := startProxy(false)
 		defer done()
@@ -110,6 +114,7 @@ func (f *gatewayFlags) start(ctx context.Context, log *slog.Logger) error {
 		return cli.ExitWith(cli.ExitConfig, err)
 	}
 	proxy := &tcpproxy.Proxy{Listener: l, Endpoints: endpoints, RetryDelay: f.retryDelay, HealthPort: f.healthPort, Log: log}
+	proxy.IgnoreHealth = f.ignoreHealth
 	notifyReady(log) // connections that come before Run wait in the listener's backlog
 	err = proxy.Run(ctx)
 	log.Info("stopped the gateway", "address", f.listen)

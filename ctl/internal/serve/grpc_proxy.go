@@ -117,6 +117,7 @@ func (f *grpcProxyFlags) bindClients(cmd *cobra.Command) {
 // bindWork adds the flags about what the proxy does with requests.
 func (f *grpcProxyFlags) bindWork(cmd *cobra.Command) {
 	c, flags := &f.config, cmd.Flags()
+	flags.BoolVar(&c.IgnoreHealth, "ignore-health", false, ignoreHealthUsage)
 	flags.StringVar(&c.Namespace, "namespace", "", "prefix that the proxy adds to every key")
 	flags.StringVar(&c.ResolverPrefix, "resolver-prefix", "", "key prefix under which proxies register to find each other")
 	flags.IntVar(&c.ResolverTTL, "resolver-ttl", 0, "TTL of a proxy's registration, in seconds")

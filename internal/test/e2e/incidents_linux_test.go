@@ -143,6 +143,9 @@ func TestDoctorComparesSettings(t *testing.T) {
 	awaitNotes(t, c.Members[0], `--quota-backend-bytes differs: 1000000 at n3; 2147483648 at n1, n2\n`,
 		`--auto-compaction-retention differs: 1h0m0s at n3; off at n1, n2\n`, `--max-txn-ops differs: 128 at n1, n2; 500 at n3\n`,
 		`n1 – n3: round trip [\d.]+ ms, no resets`) // a restart is no reset
+	if _, stderr := doctorOf(t, c.Members[0]); strings.Contains(stderr, "round trip") {
+		t.Errorf("a script gets the links without --links:\n%s", stderr)
+	}
 }
 
 // newBehindProxies prepares three members whose links pass through proxies.
@@ -173,12 +176,12 @@ func TestDoctorNamesDistantLeaderAndResets(t *testing.T) {
 	m := c.Members[0]
 	poll.Within(t, poll.Limit, func() error {
 		withEndpoints(t, "move-leader n3", m.ClientURL) // doctor shows whether the command has worked
-		_, stderr := doctorOf(t, m)
+		_, stderr := doctorOf(t, m, "--links")
 		return mismatch(stderr, `n1 – n3: round trip (8|9|1\d)\d ms`, `the leader n3 is distant.*\n.*holdfast move-leader n[12]`)
 	})
 	poll.Within(t, poll.Limit, func() error {
 		network.HangUp(0)
-		_, stderr := doctorOf(t, m)
+		_, stderr := doctorOf(t, m, "--links")
 		return mismatch(stderr, `link n1 – n2 keeps resetting: \d+ resets, the last \S+ ago \(.+\)`)
 	})
 	awaitNotes(t, m, `n1 – n2: round trip [\d.]+ ms, \d+ resets`, `n2 – n3: round trip \d+ ms, no resets`)

@@ -6,7 +6,7 @@
 // The leader treats the connection as that of a client without a certificate, so a write has only the rights of its
 // token. A write is sent once, and only after a refusal that had no effect.
 //
-// Reads and watches take no detour. A client without another endpoint would otherwise never learn of the member's
+// Ranges and watches take no detour. A client without another endpoint would otherwise never learn of the member's
 // condition, and could join a lock's queue in which it never sees its turn.
 package detour
 

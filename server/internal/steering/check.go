@@ -63,11 +63,11 @@ func (m *Member) Run(ctx context.Context, check Check) {
 	}
 }
 
-// begin starts a check, unless the proxy has no other member to choose.
+// begin starts a check, unless checks are off or the proxy has no other member to choose.
 func (m *Member) begin() bool {
 	m.monitor.mu.Lock()
 	defer m.monitor.mu.Unlock()
-	m.checking = len(m.monitor.members) > 1
+	m.checking = len(m.monitor.members) > 1 && !m.monitor.Off
 	return m.checking
 }
 

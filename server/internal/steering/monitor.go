@@ -38,6 +38,8 @@ const (
 
 // Monitor compares the health of one proxy's members. It is safe for concurrent use.
 type Monitor struct {
+	// Off disables the checks, so that every member stays Healthy. Set Off before the first call of Run.
+	Off bool
 	log *slog.Logger
 
 	mu      sync.Mutex
