@@ -34,7 +34,7 @@ func doctorOf(t *testing.T, m *proc.Member, flags ...string) (stdout, stderr str
 func awaitNotes(t *testing.T, m *proc.Member, patterns ...string) {
 	t.Helper()
 	poll.Within(t, poll.Limit, func() error {
-		stdout, stderr := doctorOf(t, m)
+		stdout, stderr := doctorOf(t, m, "--links")
 		if mismatch(stdout, `(?m)^(info|(notice|warning|problem) +(link|member|cluster|connections|settings .*(differs|conflict)))`) == nil {
 			return fmt.Errorf("a script would see a finding about the cluster:\n%s", stdout)
 		}
