@@ -120,6 +120,16 @@ var serviceMistakes = []variant{
 	edit("lasting-client: a write doesn't refresh its session", "\ts.Active = m.Clock\n", ""),
 	edit("lasting-client: the timeout is 9 s", sessionTimeout, "sessionMillis = 9_000"),
 	edit("crowd: at most 1,000 sessions", isExpired, "if m.Clock-s.Active > sessionMillis || len(m.Sessions) > 1000 && m.Clock-s.Active > 2000 {"),
+	edit("crowd: at most 4,096 sessions", newSession, newSession+`
+		if len(m.Sessions) > 4096 {
+			oldest := id
+			for other, s := range m.Sessions {
+				if o := m.Sessions[oldest]; s.Active < o.Active || s.Active == o.Active && other < oldest {
+					oldest = other
+				}
+			}
+			delete(m.Sessions, oldest)
+		}`),
 	edit("crowd: a sweep every 50 entries", "\tm.expire()\n", "if entry.Index%50 == 0 {\nm.expire()\n}\n"),
 	edit("changing-clocks: an unsigned age", "m.Clock = max(m.Clock, entry.Time)", "m.Clock = entry.Time", isExpired, "if uint64(m.Clock-s.Active) > sessionMillis {"),
 	edit("changing-clocks: the timeout ignores the clocks' difference", sessionTimeout, "sessionMillis = 10_000"),

@@ -171,7 +171,46 @@ func explain(ops []*operation, witness *operation) *failure {
 				reason: fmt.Sprintf("%s finished, but never ran or is not visible%s: later, %s", write.title(), write.places(witness.ended), seen)}
 		}
 	}
-	return &failure{rule: ruleResult, reason: seen + ", which no order of the operations explains" + witness.places(witness.ended)}
+	f := &failure{rule: ruleResult, reason: seen + ", which no order of the operations explains" + witness.places(witness.ended)}
+	if e := suspect(ops, witness); e != nil {
+		f.subjects = []*operation{e.operation()}
+		f.reason += fmt.Sprintf("; a second effect of %s would explain the result, and entry %d is a copy of that request", e.operation().title(), e.Index)
+	}
+	return f
+}
+
+// suspect returns the newest copy of a write whose second effect would explain the witness's result, or nil.
+// Unlike ranTwice, suspect needs no mark.
+func suspect(ops []*operation, witness *operation) *entry {
+	const triesMax = 16 // each try is a search by Porcupine
+	var copies []*entry
+	for _, op := range ops {
+		if e := op.lastRepetition(witness.ended); e != nil && op.Kind != service.Get {
+			copies = append(copies, e)
+		}
+	}
+	slices.SortFunc(copies, func(a, b *entry) int { return cmp.Compare(b.Index, a.Index) })
+	for _, e := range copies[:min(len(copies), triesMax)] {
+		again := &operation{Operation: e.operation().Operation, call: e.operation().call}
+		if linearizable(append(slices.Clip(ops), again), witness.ret) {
+			return e
+		}
+	}
+	return nil
+}
+
+// lastRepetition returns the newest entry up to a time that repeats an earlier request of the operation, or nil.
+// If a response has ended the operation, the other requests, such as a registration, don't count.
+func (op *operation) lastRepetition(until time.Duration) (last *entry) {
+	seen := map[string]bool{}
+	for _, e := range op.entries {
+		answered := op.answer == nil || op.answer.request.text == e.Request
+		if answered && seen[e.Request] && e.appliedAt <= until {
+			last = e
+		}
+		seen[e.Request] = true
+	}
+	return last
 }
 
 // copies returns the indexes of the operation's entries up to a time. If any of its requests has the mark in plain text,
@@ -187,6 +226,7 @@ func (op *operation) copies(until time.Duration) (indexes []string) {
 	return indexes
 }
 
+// places lists the operation's entries. The grader can't see which of those entries had an effect.
 func (op *operation) places(until time.Duration) string {
 	indexes := op.copies(until)
 	switch len(indexes) {
@@ -195,7 +235,7 @@ func (op *operation) places(until time.Duration) string {
 	case 1:
 		return " (entry " + indexes[0] + ")"
 	}
-	return " (entries " + excerpt(strings.Join(indexes, ", "), 60) + ")"
+	return " (its requests, including any ignored copies, are entries " + excerpt(strings.Join(indexes, ", "), 60) + ")"
 }
 
 // ranTwice says how certainly the witness shows a second effect of a write, or returns "".

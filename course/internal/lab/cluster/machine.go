@@ -190,7 +190,7 @@ func (w *world) failDifference(what string, a, b result, op *operation) {
 	if a.restoredAt+b.restoredAt > 0 {
 		f.rule = ruleSnapshot
 		f.reason = fmt.Sprintf("two machines returned different %s, after a Restore; a snapshot must hold the whole state, and Restore must replace the whole state", what)
-		f.detail += "\nIf both hold: " + deterministic + "."
+		f.detail += "\nIf Snapshot and Restore are complete, Apply may not be deterministic; " + deterministic + "."
 	}
 	w.fail(f)
 }

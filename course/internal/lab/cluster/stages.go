@@ -151,19 +151,19 @@ var expiryChecks = []Check{
 		p.pause = span{8 * second, 9800 * millisecond}
 		p.auditEvery = 50
 	}},
-	{Name: "crowd", About: "1,100 new clients arrive while others wait for a lost response. Then all of them expire at once.", runs: 1, change: func(p *plan, _ dice) {
+	{Name: "crowd", About: "4,200 new clients arrive while others wait for a lost response. Then all of them expire at once.", runs: 1, change: func(p *plan, _ dice) {
 		p.measure()
 		p.size = 1
-		p.regulars = 4
-		p.visitors = 1100
-		p.visitEvery = 4 * millisecond
+		p.regulars = 12
+		p.visitors = 4200 // more than the common limit of 4,096 sessions, and all within one cut-off
+		p.visitEvery = millisecond
 		p.pause = span{millisecond, 10 * millisecond}
 		p.operations = 10
 		p.gets = 0
 		p.cutOffs = 40
 		p.cutFor = span{5 * second, 7 * second}
 		p.faultsFor = 9 * second
-		p.auditEvery = 500
+		p.auditEvery = 2000
 	}},
 	{Name: "changing-clocks", About: "Leaders with different clocks take turns, while clients pause for just under 10 s.", change: func(p *plan, d dice) {
 		p.slowDown(d, pick(d, span{0, second}, span{8 * second, 9700 * millisecond}))
