@@ -25,6 +25,8 @@ type actor struct {
 	told    int64           // when ticks were last delivered
 	emptied int64           // when a turn last emptied the queue
 	gap     standstill      // the actor's last stall
+	// abandoned counts the followers' rejections since the queue was emptied. Each can abandon a queued load of the log actor.
+	abandoned int
 	// turnTicks is the number of ticks in the current turn, and idleTicks is the number of further ticks that the actor
 	// has declared idle (see checkIdle).
 	turnTicks, idleTicks int
@@ -179,6 +181,7 @@ func (a *actor) batch(n *Node) []replica.Event {
 	}
 	if take == len(a.queue) {
 		a.emptied = n.w.now
+		a.abandoned = 0
 	}
 	batch, rest := a.queue[:take], a.queue[take:]
 	a.queue, a.spare = append(a.spare[:0], rest...), a.queue
@@ -469,6 +472,9 @@ func (ck *nodeChecker) noteDecisions(events []raft.Event) {
 		ck.aborted = ck.aborted || ev.Kind == raft.EventTransferAborted
 		if ev.Kind == raft.EventTruncated {
 			ck.cutIn = ev.Term
+		}
+		if ev.Kind == raft.EventMatchLost && ev.Reason == raft.ReasonRejected {
+			n.actors[replica.ToLog].abandoned++
 		}
 		w.count.add("raft " + ev.Kind.String())
 		ck.checkConflict(&ev)

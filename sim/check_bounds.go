@@ -115,8 +115,8 @@ func (ck *nodeChecker) checkQueue(a *actor) {
 		}
 	}
 	bounded("writes", q.Writes, 1)
-	bounded("loads of older entries", q.Loads, 2*(len(n.w.nodes)+1)) // a refused load may be requested again
-	bounded("peer marks", q.Marks, 2)                                // one regular update, and one if the member must halt
+	bounded("loads of older entries", q.Loads, 2*(len(n.w.nodes)+1)+a.abandoned) // a refused load may be requested again
+	bounded("peer marks", q.Marks, 2)                                            // one regular update, and one if the member must halt
 	bounded("bytes of committed entries", q.EntryBytes, k.ApplyBytesMax+q.LargestEntry)
 	bounded("requests in flight", q.Registered, k.PendingMax+k.PendingMax/16)
 	bounded("refusals", q.Refused, k.PendingMax+others)

@@ -80,8 +80,11 @@ var additions = []difference{{
 	from06, `/wrapper/holdfast kv`, ``, `,ADDRESS$`,
 	"The command that undoes the change lists a further member of the same cluster.",
 }, {
-	from06, `holdfast lab list`, ``, anything,
+	fromBoth, `holdfast lab list`, ``, anything,
 	"The list has further labs.",
+}, {
+	fromBoth, `holdfast config show --origin`, ``, `^out (leader-priority|force-failover-id|disable-admission): .* # default$`,
+	"The list has further settings, with their defaults.",
 }}
 
 // contradictions are the cases in which no behavior serves the scripts of both releases.
