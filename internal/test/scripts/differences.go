@@ -48,6 +48,9 @@ var wrongResults = []difference{{
 	fromBoth, `-- \./busy`, `^survivor (sleep|bash)$`, ``,
 	"A child of the stopped command continued, and could overwrite its successor's work.",
 }, {
+	from06, `slow-reader/holdfast watch .*-- \./busy`, `^(exit never|survivor (sleep|bash|cat))$`, `^exit 0$`,
+	"That child also kept the pipe open, so the pipeline never ended.",
+}, {
 	from07, `(lock|elect|election)/holdfast watch .*daemon`, `^survivor sleep$`, ``,
 	"The worker outlived the lock, and ran beside the next holder's worker.",
 }, {
