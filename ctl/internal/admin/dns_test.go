@@ -5,6 +5,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -45,10 +46,21 @@ func serveDNS(t *testing.T, domain string, port uint16) {
 			}
 		}
 	}()
-	before := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = before })
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "udp", conn.LocalAddr().String())
+	address := conn.LocalAddr().String()
+	nameServer.Store(&address)
+	t.Cleanup(func() { nameServer.Store(nil) })
+}
+
+// nameServer is the address of the running test's DNS server, or nil.
+var nameServer atomic.Pointer[string]
+
+// The resolver is replaced only once, because a command's dials can outlast their test.
+func init() {
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if own := nameServer.Load(); own != nil {
+			return new(net.Dialer).DialContext(ctx, "udp", *own)
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
 	}}
 }
 
