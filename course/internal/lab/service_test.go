@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -23,27 +22,12 @@ const (
 	pythonService   = "testdata/pythonservice/service.py"
 )
 
-func serviceSolution(t *testing.T, file string, v variant) []byte {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	code := strings.ReplaceAll(string(text), "\r\n", "\n")
-	for pair := range slices.Chunk(v.edits, 2) {
-		if n := strings.Count(code, pair[0]); n != 1 {
-			t.Errorf("solution %q: %q occurs %d times, want once", v.name, pair[0], n)
-		}
-		code = strings.Replace(code, pair[0], pair[1], 1)
-	}
-	return []byte(code)
-}
-
 func TestServiceEditsApply(t *testing.T) {
 	for _, v := range slices.Concat(serviceDesigns, serviceMistakes, goAccidents) {
-		serviceSolution(t, goService, v)
+		editedSolution(t, goService, v)
 	}
 	for _, v := range pythonServiceMistakes {
-		serviceSolution(t, pythonService, v)
+		editedSolution(t, pythonService, v)
 	}
 }
 
@@ -91,9 +75,9 @@ func TestGoServices(t *testing.T) {
 		t.Skip("takes minutes; run make labs")
 	}
 	deadlines := edit("deadlines")
-	solutions := map[string][]byte{deadlines.name: serviceSolution(t, deadlineService, deadlines)}
+	solutions := map[string][]byte{deadlines.name: editedSolution(t, deadlineService, deadlines)}
 	for _, v := range slices.Concat(serviceDesigns, serviceMistakes, goAccidents) {
-		solutions[v.name] = serviceSolution(t, goService, v)
+		solutions[v.name] = editedSolution(t, goService, v)
 	}
 	runner := linkServices(t, solutions)
 	build := func(t *testing.T, v variant, seed uint32) *Build {
@@ -175,7 +159,7 @@ func startPythonService(t *testing.T, v *variant) *Workspace {
 		t.Fatal(err)
 	}
 	if v != nil {
-		write(t, filepath.Join(w.Dir, file), serviceSolution(t, pythonService, *v))
+		write(t, filepath.Join(w.Dir, file), editedSolution(t, pythonService, *v))
 	}
 	return w
 }

@@ -18,7 +18,7 @@ import (
 
 const goStore, pythonStore = "testdata/logstore/lab_store.go", "testdata/pythonstore/store.py"
 
-func storeSolution(t *testing.T, file string, v variant) []byte {
+func editedSolution(t *testing.T, file string, v variant) []byte {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -35,10 +35,10 @@ func storeSolution(t *testing.T, file string, v variant) []byte {
 
 func TestStoreEditsApply(t *testing.T) {
 	for _, v := range slices.Concat(storeDesigns, storeMistakes) {
-		storeSolution(t, goStore, v)
+		editedSolution(t, goStore, v)
 	}
 	for _, v := range pythonStoreMistakes {
-		storeSolution(t, pythonStore, v)
+		editedSolution(t, pythonStore, v)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestGoStores(t *testing.T) {
 	}
 	changed, imports, rows := map[string][]byte{linkFile: []byte(storeLink)}, "", ""
 	for i, v := range slices.Concat(storeDesigns, storeMistakes) {
-		changed[fmt.Sprintf("solutions/s%d/%s", i, Store.File())] = storeSolution(t, goStore, v)
+		changed[fmt.Sprintf("solutions/s%d/%s", i, Store.File())] = editedSolution(t, goStore, v)
 		imports += fmt.Sprintf("import s%d \"%s/solutions/s%[1]d/mystore\"\n", i, checkout.ModulePath)
 		rows += fmt.Sprintf("%q: s%d.Open,\n", v.name, i)
 	}
@@ -171,9 +171,11 @@ func TestPythonStores(t *testing.T) {
 	if !*matrix {
 		t.Skip("takes minutes; run make labs")
 	}
-	t.Run("correct", func(t *testing.T) { requireFullStore(t, buildPythonStore(t, storeSolution(t, pythonStore, variant{}))) })
+	t.Run("correct", func(t *testing.T) {
+		requireFullStore(t, buildPythonStore(t, editedSolution(t, pythonStore, variant{})))
+	})
 	for _, v := range pythonStoreMistakes {
-		t.Run("wrong/"+v.name, func(t *testing.T) { requireStoreFailure(t, buildPythonStore(t, storeSolution(t, pythonStore, v)), v) })
+		t.Run("wrong/"+v.name, func(t *testing.T) { requireStoreFailure(t, buildPythonStore(t, editedSolution(t, pythonStore, v)), v) })
 	}
 }
 
@@ -193,7 +195,7 @@ func TestPythonStoreAccidents(t *testing.T) {
 		{"raise SystemExit", crashed, `ended .* the call "commit"\.`},
 		{"while True: writes.append(b'x' * 10000 + bytes(1))", Limit, "128 MiB"},
 	} {
-		b := buildPythonStore(t, storeSolution(t, pythonStore, edit(c.code, line, c.code)))
+		b := buildPythonStore(t, editedSolution(t, pythonStore, edit(c.code, line, c.code)))
 		b.MemoryMiB = MemoryMiBMin
 		r := grade(t, b, Store.Checks()[:1]).Checks[0]
 		if text := fmt.Sprint(r.Reason, r.Detail, r.Output, r.Sequence); r.Verdict != c.verdict || !regexp.MustCompile(c.want).MatchString(text) {

@@ -86,7 +86,7 @@ func (t *trial) setDisk(condition string) {
 	t.Pause(time.Second / 2) // the member polls the file
 }
 
-// fillDisk writes to the cluster after the disk has filled up. etcd has no test disk, so a limit on its files stands in.
+// fillDisk writes to the cluster after the disk has filled up. etcd has no test disk, so a limit on file sizes simulates the fault.
 func (t *trial) fillDisk(mib int) {
 	if t.Server == runner.Etcd {
 		t.Command("prlimit", "--pid", fmt.Sprint(t.Member(sick).Pid()), "--fsize=8000000")

@@ -175,7 +175,7 @@ func (c *checker) retire() {
 	_ = p.call("Close", func() { _ = p.closer.Close() })
 }
 
-// onDisk runs an operation of the engine. The argument tells whether the process is retired.
+// onDisk runs an operation of the engine. The argument reports whether a newer process has replaced this process.
 func (p *process) onDisk(run func(retired bool)) {
 	r := request{func() { run(false) }, make(chan struct{})}
 	select {
