@@ -49,11 +49,16 @@ func (c *memberCall) bind(m *steering.Member, method string) (release func() boo
 	case method == pb.Lease_LeaseKeepAlive_FullMethodName:
 		// A short lease would expire before the eviction.
 		return context.AfterFunc(m.Late(), end)
-	case method == pb.KV_Txn_FullMethodName || method == pb.KV_DeleteRange_FullMethodName:
-		// The call itself may be the long command that delays the member's checks.
-		return context.AfterFunc(m.Evicted(), func() { time.AfterFunc(longWriteGrace, end) })
+	case method == pb.Watch_Watch_FullMethodName || method == pb.KV_Range_FullMethodName:
+		return context.AfterFunc(m.Evicted(), end) // these calls continue at another member
 	}
-	return context.AfterFunc(m.Evicted(), end)
+	// The other calls would fail, although the member may only be busy with a long command.
+	endUnlessReady := func() {
+		if !m.Ready() {
+			end()
+		}
+	}
+	return context.AfterFunc(m.Evicted(), func() { time.AfterFunc(longWriteGrace, endUnlessReady) })
 }
 
 // explain replaces the error of a call that bind has ended.

@@ -3,6 +3,7 @@ package tcpproxy
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,12 +12,20 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
+	"time"
 
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/server/internal/steering"
 )
 
-// readinessBytesMax bounds the response of /readyz.
-const readinessBytesMax = 4 << 10
+const (
+	// readinessBytesMax bounds the response of /readyz, and reportBytesMax the member's report.
+	readinessBytesMax = 4 << 10
+	reportBytesMax    = 1 << 20
+	// askBusyAfter leaves a second for the report before a check times out.
+	askBusyAfter = 2500 * time.Millisecond
+)
 
 // readiness requests one member's /readyz. It keeps its connection open, so that the check also works at a member that
 // accepts no more connections.
@@ -40,7 +49,7 @@ func (p *Proxy) followHealth(ctx context.Context) {
 		r := p.newReadiness(m)
 		p.work.Go(func() {
 			defer r.transport.CloseIdleConnections()
-			m.health.Run(ctx, r.check)
+			m.health.Run(ctx, r.checkUnlessBusy)
 		})
 	}
 }
@@ -77,7 +86,37 @@ func (p *Proxy) dialFailure(ctx context.Context, m *member, cause error) error {
 	return fmt.Errorf("%w: %w", steering.ErrUnreachable, cause)
 }
 
-// check implements steering.Check.
+// checkUnlessBusy implements steering.Check. A check that times out behind a long command counts as late, and not as
+// failed, so the command's caller keeps its connection.
+func (r *readiness) checkUnlessBusy(ctx context.Context) error {
+	var busy atomic.Bool
+	scheme := r.schemes[0]
+	asking := time.AfterFunc(askBusyAfter, func() { busy.Store(r.isApplying(ctx, scheme)) })
+	defer asking.Stop()
+	err := r.check(ctx)
+	if ctx.Err() != nil && busy.Load() {
+		return nil
+	}
+	return err
+}
+
+// isApplying reports whether a Holdfast member has a leader, and committed entries to apply.
+func (r *readiness) isApplying(ctx context.Context, scheme string) bool {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+r.address+reason.ReportPath, nil)
+	if err != nil || !r.member.closable.Load() {
+		return false
+	}
+	response, err := r.transport.RoundTrip(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	var report reason.Report
+	err = json.NewDecoder(io.LimitReader(response.Body, reportBytesMax)).Decode(&report)
+	return err == nil && report.Leader != "" && report.Applied < report.Index
+}
+
+// check requests /readyz.
 func (r *readiness) check(ctx context.Context) error {
 	var failures []string
 	for i, scheme := range r.schemes {

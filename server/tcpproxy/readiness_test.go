@@ -25,6 +25,7 @@ type webMember struct {
 	status atomic.Int64 // of /readyz; 0 for no response
 	checks atomic.Int64
 	etcd   atomic.Bool
+	busy   atomic.Bool // the member reports an entry to apply
 	log    proc.Output
 }
 
@@ -38,6 +39,10 @@ func startWebMember(t *testing.T, name, address string, secure *tls.Config) *web
 		t.Fatal(err)
 	}
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/conditions" && m.busy.Load() {
+			fmt.Fprint(w, `{"leader_id":"1","index":9,"applied":8}`)
+			return
+		}
 		if r.URL.Path != "/readyz" {
 			fmt.Fprint(w, name)
 			return
@@ -218,6 +223,22 @@ func TestHealthPort(t *testing.T) {
 	probes.awaitChecks(t, 2)
 	if got := nameAt(dial(t, p.address())); got != "a" || ready.checks.Load() != 0 {
 		t.Errorf("%q responded; %d checks at the client port", got, ready.checks.Load())
+	}
+}
+
+// A member that applies a long command gets no new connections, and keeps its open connections.
+func TestBusyMemberKeepsConnections(t *testing.T) {
+	t.Parallel()
+	a, b := startWebMember(t, "a", "127.0.0.1:0", nil), startWebMember(t, "b", "127.0.0.1:0", nil)
+	p := startProxy(t, time.Minute, a.address(), b.address())
+	conn := dial(t, p.address())
+	before := nameAt(conn)
+	a.awaitChecks(t, 2)
+	a.busy.Store(true)
+	a.status.Store(0)
+	a.awaitChecks(t, 2)
+	if got := before + nameAt(conn) + nextNames(func() net.Conn { return dial(t, p.address()) }); got != "aabbbb" {
+		t.Errorf("%q responded", got)
 	}
 }
 

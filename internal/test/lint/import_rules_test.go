@@ -162,7 +162,7 @@ var rules = map[string]rule{
 		"is the state machine, which must be independent of how it is replicated"},
 	"server/internal/steering": {[]string{"internal/base/redial"},
 		"compares the results of health checks, whatever their protocol"},
-	"server/tcpproxy": {[]string{"server/internal/steering", "internal/base/portmux"},
+	"server/tcpproxy": {[]string{"server/internal/steering", "internal/base/portmux", "internal/member/reason"},
 		"forwards bytes without parsing them"},
 	"server/token": {[]string{"server/auth", "server/state", jwt},
 		"authenticates callers; authorization is in server/auth"},
