@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/fsync"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 const root = "../../.."
@@ -269,14 +270,18 @@ func TestHeadlineLeadsWithOrdinaryClient(t *testing.T) {
 }
 
 func TestUndelayedSyncsFailTheRow(t *testing.T) {
-	for fast, wantError := range map[string]bool{"0": false, "1": true} {
-		page := strings.ReplaceAll(`M_bucket{le="0.002"} `+fast+"\n"+`M_bucket{le="+Inf"} 9`+"\nM_sum 0.027\nM_count 9\n", "M", "etcd_disk_wal_fsync_duration_seconds")
+	for _, c := range []struct {
+		delay     proc.SyncDelay
+		fast      string // of 100 syncs
+		wantError bool
+	}{{slowSync, "0", false}, {slowSync, "1", true}, {unevenSync, "85", false}, {unevenSync, "95", true}} {
+		page := strings.ReplaceAll(`M_bucket{le="0.002"} `+c.fast+"\n"+`M_bucket{le="+Inf"} 100`+"\nM_sum 2\nM_count 100\n", "M", "etcd_disk_wal_fsync_duration_seconds")
 		syncs, err := fsync.ReadHistogram(strings.NewReader(page))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := checkDelayed(syncs); (err != nil) != wantError {
-			t.Errorf("%s syncs without the delay: got error %v, want an error: %v", fast, err, wantError)
+		if err := checkDelayed(syncs, c.delay); (err != nil) != c.wantError {
+			t.Errorf("%s syncs without the delay %v: got error %v, want an error: %v", c.fast, c.delay, err, c.wantError)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"time"
 
@@ -14,16 +15,22 @@ import (
 // with all members as its endpoints.
 
 const (
-	ordinary  topic = "The ordinary case: etcd's Go client, spread over three members"
-	slowDisks topic = "The same client, with 2 ms added to every sync"
+	ordinary    topic = "The ordinary case: etcd's Go client, spread over three members"
+	slowDisks   topic = "The same client, with 2 ms added to every sync"
+	unevenDisks topic = "The same client, with 100 ms added to one sync in five"
 )
 
-// slowSync is the delay of slowDisks, which is typical of network storage.
-const slowSync = 2 * time.Millisecond
+var (
+	// slowSync is the delay of slowDisks, which is typical of network storage.
+	slowSync = proc.SyncDelay{Delay: 2 * time.Millisecond, Period: 1}
+	// unevenSync is the delay of unevenDisks, as on a shared or throttled volume.
+	unevenSync = proc.SyncDelay{Delay: 100 * time.Millisecond, Period: 5}
+)
 
 var (
-	allMembers = &stage{name: "three members for etcd's Go client", programs: servers, members: 3, within: 3 * time.Minute}
-	slowSyncs  = &stage{name: "three members with slow syncs", programs: servers, members: 3, within: 5 * time.Minute, syncDelay: slowSync}
+	allMembers  = &stage{name: "three members for etcd's Go client", programs: servers, members: 3, within: 3 * time.Minute}
+	slowSyncs   = &stage{name: "three members with slow syncs", programs: servers, members: 3, within: 5 * time.Minute, syncDelay: slowSync}
+	unevenSyncs = &stage{name: "three members with uneven syncs", programs: servers, members: 3, within: 6 * time.Minute, syncDelay: unevenSync}
 )
 
 // These rows also appear in README.md.
@@ -44,15 +51,18 @@ var ordinaryRows = []row{
 	{48, recovery, lostMachineRow, allMembers, 30, []figure{{metric: elapsed}}, failover(true)},
 
 	{47, slowDisks, slowPutRow, slowSyncs, 3, []figure{{metric: throughput}, {metric: cpuPerRequest}, {metric: meanSync}},
-		withSlowSyncs(spreadTool(40_000, 1000, smallPuts("put")...))},
+		withSlowSyncs(slowSync, spreadTool(40_000, 1000, smallPuts("put")...))},
 	{47, slowDisks, "put with slow syncs, 10 Go clients", slowSyncs, 3, []figure{{metric: throughput}, {metric: p50}, {metric: meanSync}},
-		withSlowSyncs(spreadTool(3000, 10, smallPuts("put")...))},
+		withSlowSyncs(slowSync, spreadTool(3000, 10, smallPuts("put")...))},
+
+	{49, unevenDisks, "put with uneven syncs, 1000 Go clients", unevenSyncs, 3, []figure{{metric: throughput}, {metric: p50}, {metric: p99}, {metric: meanSync}},
+		withSlowSyncs(unevenSync, spreadTool(40_000, 1000, smallPuts("put")...))},
 }
 
 // withSlowSyncs adds the mean duration of a WAL sync to a measurement, which shows that both servers had the same disk.
-func withSlowSyncs(m measure) measure {
+func withSlowSyncs(delay proc.SyncDelay, m measure) measure {
 	return func(ctx context.Context, s *subject) (sample, error) {
-		countBefore, timeBefore, err := delayedSyncs(ctx, s)
+		countBefore, timeBefore, err := delayedSyncs(ctx, s, delay)
 		if err != nil {
 			return nil, err
 		}
@@ -60,18 +70,18 @@ func withSlowSyncs(m measure) measure {
 		if err != nil {
 			return nil, err
 		}
-		count, total, err := delayedSyncs(ctx, s)
+		count, total, err := delayedSyncs(ctx, s, delay)
 		got[meanSync] = (total - timeBefore) / (count - countBefore)
 		return got, err
 	}
 }
 
 // delayedSyncs returns the number and total nanoseconds of all members' WAL syncs, from the members' own metrics.
-func delayedSyncs(ctx context.Context, s *subject) (count, total float64, err error) {
+func delayedSyncs(ctx context.Context, s *subject, delay proc.SyncDelay) (count, total float64, err error) {
 	for _, member := range s.Members {
 		syncs, err := walSyncs(ctx, member)
 		if err == nil {
-			err = checkDelayed(syncs)
+			err = checkDelayed(syncs, delay)
 		}
 		if err != nil {
 			return 0, 0, fmt.Errorf("metrics of %s: %w", member.Name, err)
@@ -81,11 +91,15 @@ func delayedSyncs(ctx context.Context, s *subject) (count, total float64, err er
 	return count, total, nil
 }
 
-// checkDelayed fails if any sync escaped the delay. A server that made its WAL durable in another way, such as with
+// checkDelayed fails if too many syncs escaped the delay. A server that made its WAL durable in another way, such as with
 // O_DSYNC, would have an unfair advantage.
-func checkDelayed(syncs *fsync.Histogram) error {
-	if fast := syncs.AtMost(slowSync); fast > 0 {
-		return fmt.Errorf("%.0f of %.0f WAL syncs took at most %v, so the delay does not apply to them", fast, syncs.Count, slowSync)
+func checkDelayed(syncs *fsync.Histogram, delay proc.SyncDelay) error {
+	allowed := 0.0
+	if delay.Period > 1 { // the share of delayed syncs varies, so half of that share suffices
+		allowed = math.Ceil(syncs.Count * (1 - 0.5/float64(delay.Period)))
+	}
+	if fast := syncs.AtMost(delay.Delay); fast > allowed {
+		return fmt.Errorf("%.0f of %.0f WAL syncs took at most %v, so the delay does not apply to them", fast, syncs.Count, delay.Delay)
 	}
 	return nil
 }

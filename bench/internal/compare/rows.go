@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // stage is the setup that several rows share. Its clusters run until its last row is done; the cluster that is not
@@ -12,11 +14,11 @@ type stage struct {
 	name      string
 	programs  []string // Holdfast is the last
 	members   int
-	keys      int           // written before the first row
-	within    time.Duration // since the start of a quick run; after that, rows get one round only
-	tls       bool          // mutual TLS on client and peer ports
-	roundTrip time.Duration // added to every link between members
-	syncDelay time.Duration // added to every sync of every member
+	keys      int            // written before the first row
+	within    time.Duration  // since the start of a quick run; after that, rows get one round only
+	tls       bool           // mutual TLS on client and peer ports
+	roundTrip time.Duration  // added to every link between members
+	syncDelay proc.SyncDelay // of every member
 }
 
 const ours = "holdfast"
@@ -24,6 +26,7 @@ const ours = "holdfast"
 var (
 	servers    = []string{"etcd", ours}
 	three      = &stage{name: "three members", programs: servers, members: 3, keys: 10_000, within: 14 * time.Minute}
+	txnPuts    = &stage{name: "three members for txn-put", programs: servers, members: 3, keys: 10_000, within: 15 * time.Minute}
 	secure     = &stage{name: "three members with mutual TLS", programs: servers, members: 3, keys: 10_000, within: 16 * time.Minute, tls: true}
 	large      = &stage{name: "three members with large values", programs: servers, members: 3, keys: 1000, within: 20 * time.Minute}
 	million    = &stage{name: "one member with a million keys", programs: servers, members: 1, keys: 1_000_000, within: 30 * time.Minute}
@@ -51,7 +54,7 @@ const (
 	libraries   topic = "WAL and Raft without a server"
 )
 
-var topics = []topic{ordinary, slowDisks, atLeader, writes, reads, watches, leases, largeValues, bigStore, amongManyKeys, stalls, recovery, distantLinks, everydayLoad, atRest, bytesWritten, libraries}
+var topics = []topic{ordinary, slowDisks, unevenDisks, atLeader, writes, reads, watches, leases, largeValues, bigStore, amongManyKeys, stalls, recovery, distantLinks, everydayLoad, atRest, bytesWritten, libraries}
 
 // row is one workload. Number and name together identify it in the results file.
 type row struct {
@@ -97,11 +100,13 @@ var rows = slices.Concat(ordinaryRows, []row{
 	{7, leases, renewalRow, three, 3, []figure{{throughput, atLeast(1.5)}}, closed("renew", 1000, 1)},
 	{7, leases, loneRenewalRow, three, 3, []figure{{throughput, atLeast(0.7)}}, closed("renew", 1, 1)},
 	{7, leases, "keep-alive, 1000 streams", three, 3, []figure{{throughput, atLeast(1.5)}}, closed("renew", 1000, 1000)},
-	{8, atLeader, "txn-put, 1000 clients of etcd's benchmark", three, 3, []figure{{throughput, atLeast(2)}}, tool(15_000, 1000, smallPuts("txn-put")...)},
 	{8, writes, "transactions, two reads per write, 100 in flight", three, 3, []figure{{throughput, atLeast(3)}}, mixedTxns},
 	{10, watches, "put delivered to 10,000 watchers", three, 3, []figure{{p50, atMost(0.3)}, {cpuPerRequest, atMost(0.2)}}, closed("watch", 1, 10)},
 	{18, recovery, failoverRow, three, 5, []figure{{elapsed, below(50 * ms)}}, failover(false)},
 	{11, watches, "one watcher catches up on 121,000 events", three, 1, []figure{{elapsed, atMost(1.0 / 100)}}, catchUp},
+
+	// This row is short, so a snapshot of other rows' data would dominate its CPU time.
+	{8, atLeader, "txn-put, 1000 clients of etcd's benchmark", txnPuts, 3, []figure{{throughput, atLeast(2)}, {metric: cpuPerRequest}}, tool(15_000, 1000, smallPuts("txn-put")...)},
 
 	{21, writes, "put with mutual TLS, 1000 in flight", secure, 3, []figure{{throughput, atLeast(4)}}, closed("put", 1000, 10)},
 	{21, reads, "linearizable get with mutual TLS, 1000 in flight", secure, 3, []figure{{throughput, atLeast(4)}}, closed("get", 1000, 10)},

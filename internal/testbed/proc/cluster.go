@@ -28,8 +28,8 @@ type Options struct {
 	// Spawn calls start, which starts a member's process, on a thread in another namespace; nil to start it in that of
 	// this process. The new process inherits the thread's namespaces, and dies with the thread.
 	Spawn func(member int, start func() error) error
-	// SyncDelay is added to every fsync and fdatasync of the members. It works for any server, but needs strace.
-	SyncDelay time.Duration
+	// SyncDelay slows the fsync and fdatasync calls of the members. It works for any server, but needs strace.
+	SyncDelay SyncDelay
 	// Prepare is called with the members once their folders are there, before any of them starts; nil for nothing.
 	Prepare func([]*Member)
 }

@@ -43,7 +43,7 @@ type Member struct {
 	extra  []string // of SetExtra
 	env    []string
 
-	syncDelay time.Duration // Options.SyncDelay
+	syncDelay SyncDelay
 
 	mu      sync.Mutex
 	process *process // that runs, or the last one; nil before the first start

@@ -41,13 +41,25 @@ func (m *Member) HangSyncs() (release func(), err error) {
 	return release, nil
 }
 
-// delaySyncs makes a command run under strace, which delays the return of each fsync and fdatasync. With -D the tracer
+// SyncDelay adds Delay to one in Period syncs. The zero value delays no sync.
+type SyncDelay struct {
+	Delay  time.Duration
+	Period int
+}
+
+// injection returns strace's expression for the delay. strace counts each thread's calls separately, so the first delay
+// is in the middle of a period: the share of delayed syncs then doesn't depend on the number of threads.
+func (d SyncDelay) injection() string {
+	return fmt.Sprintf("inject=fsync,fdatasync:delay_exit=%d:when=%d+%d", d.Delay.Microseconds(), (d.Period+1)/2, d.Period)
+}
+
+// delaySyncs makes a command run under strace, which delays the return of fsync and fdatasync. With -D the tracer
 // is a separate process, so the member keeps its PID and its own CPU time.
 //
 // With --seccomp-bpf, strace stops a thread only at traced system calls, but only after the thread's first such call. Until
 // then it stops the thread at every call. Tracing sigaltstack, which each Go thread calls when it starts, avoids that cost.
-func delaySyncs(cmd *exec.Cmd, delay time.Duration) error {
-	if delay == 0 {
+func delaySyncs(cmd *exec.Cmd, delay SyncDelay) error {
+	if delay == (SyncDelay{}) {
 		return nil
 	}
 	strace, err := exec.LookPath("strace")
@@ -55,6 +67,6 @@ func delaySyncs(cmd *exec.Cmd, delay time.Duration) error {
 		return fmt.Errorf("proc: delaying syncs needs Linux and strace: %w", err)
 	}
 	cmd.Path, cmd.Args = strace, append([]string{"strace", "-D", "-f", "--seccomp-bpf", "-o", "/dev/null",
-		"-e", "trace=fsync,fdatasync,sigaltstack", "-e", fmt.Sprintf("inject=fsync,fdatasync:delay_exit=%d", delay.Microseconds())}, cmd.Args...)
+		"-e", "trace=fsync,fdatasync,sigaltstack", "-e", delay.injection()}, cmd.Args...)
 	return nil
 }
