@@ -55,6 +55,7 @@ BYSTANDERS_ARGS ?=
 SCRIPTS_ARGS ?=
 COVERAGE_ARGS ?=
 MUTANTS_ARGS ?=
+PACKAGING_ARGS ?=
 MIX        ?=
 LOCAL_ARGS ?=
 SEEDS      ?= 1..5000
@@ -284,11 +285,11 @@ typecheck: ## type-check all packages for Windows, 32-bit ARM and macOS (seconds
 platforms: ## build for PLATFORMS, and run under Wine and qemu-user (needs linux/amd64)
 	$(GO) test -vet=off -count=1 -timeout 0 -v ./internal/test/platforms -platforms '$(filter-out linux/amd64,$(PLATFORMS))'
 
-deploy-check: package ## test the packages and deploy/ with systemd, Prometheus and Kubernetes types (needs root and Debian; slow)
+deploy-check: package ## test the packages and deploy/ with systemd, Prometheus and Kubernetes types (needs root and Debian; creates a cgroup; slow)
 	$(BIN)/packaging -platforms '$(PLATFORMS)' -out $(BIN)/packages-again >/dev/null
 	diff -r $(BIN)/packages $(BIN)/packages-again
 	rm -r $(BIN)/packages-again
-	$(GO) test -C internal/packaging -count=1 -v . -packages ../../$(BIN)/packages
+	$(GO) test -C internal/packaging -count=1 -v $(PACKAGING_ARGS) . -packages ../../$(BIN)/packages
 	$(GO) test -C internal/test/deploy -count=1 -v -timeout 60m .
 
 ##@ Simulation and fault injection

@@ -22,6 +22,7 @@ var (
 	linux   = need{"Linux", `[ "$(uname)" = Linux ]`}
 	amd64   = need{"amd64", `[ "$(uname -m)" = x86_64 ]`}
 	root    = need{"root", `[ "$(id -u)" = 0 ]`}
+	cgroup  = need{"permission to create a cgroup (HOLDFAST_CREATE_CGROUP=1)", `[ "$HOLDFAST_CREATE_CGROUP" = 1 ]`}
 	history = need{"a full clone", `[ "$(git rev-parse --is-shallow-repository)" = false ]`}
 	debian  = need{"Debian 12", `. /etc/os-release && [ "$ID $VERSION_ID" = 'debian 12' ]`}
 	browser = need{"Chromium", `command -v "$HOLDFAST_BROWSER" chromium chromium-browser google-chrome`}
@@ -89,7 +90,12 @@ var checks = []check{
 		name: "platforms", subject: "system calls",
 		needs: []need{linux, wine, program("x86_64-w64-mingw32-ld"), program("qemu-arm"), program("qemu-aarch64")},
 	},
-	{name: "deploy-check", subject: deploy, needs: []need{linux, root, program("systemctl"), program("dpkg"), program("nsenter")}},
+	{name: "deploy-check", subject: deploy, command: "make deploy-check PACKAGING_ARGS='-skip TestInstallation'", needs: []need{linux}},
+	{
+		name: "installation", subject: deploy,
+		command: "make package PLATFORMS=linux/$(go env GOARCH); go test -C internal/packaging -count=1 -v -run TestInstallation . -packages ../../bin/packages",
+		needs:   []need{linux, root, cgroup, program("systemctl"), program("dpkg"), program("nsenter")},
+	},
 	{name: "race", subject: "goroutines"},
 	{name: "labs", subject: "a lab, a function that a lab removes, sim/consensus", needs: []need{python}},
 	{name: "mutants-generated", subject: checker, writes: []string{"sim/mutants/generated/seed-*"}},
