@@ -64,4 +64,5 @@ jobs:
           name: long-checks
           path: |
             bin/long/*.log
+            bin/figures
             sim/mutants/results.ndjson

@@ -40,6 +40,12 @@ const (
 	deploy  = "deploy, internal/packaging"
 )
 
+// figure begins the command of a check whose result the manual publishes, so that one run serves both. The figure's
+// name follows. bench/figures has the figure's command, and fails if that command fails.
+const figure = "make figures AGAIN=1 FIGURES="
+
+var benchmarks = []string{"docs/lab/benchmarks.md"}
+
 // checks has the short checks first, because this order decides among checks without a recorded pass.
 var checks = []check{
 	{name: "workflow", subject: "the hosted workflow", command: "actionlint", needs: []need{{"actionlint (a Go module, and in conda-forge)", "command -v actionlint"}}},
@@ -59,11 +65,20 @@ var checks = []check{
 		name: "durations", subject: "how a member stops, expires leases or handles a full disk",
 		command: "go test -p 1 -run '^$' -bench 'Stop|LeaseExpiry|FullDisk' -benchtime 8x ./server ./internal/test/{e2e,diskfaults}",
 	},
-	{name: "sim", subject: engine},
-	{name: "sim-operators", subject: engine},
-	{name: "sim-networks", subject: peers},
+	{
+		name: "sim", subject: engine, writes: []string{"sim/README.md"},
+		command: figure + "sim; bin/holdfast sim --seeds 1..5000 --faults sites",
+	},
+	{
+		name: "sim-operators", subject: engine, writes: []string{"sim/operator/README.md"},
+		command: figure + "operators; bin/holdfast sim operators --seeds 1..5000",
+	},
+	{
+		name: "sim-networks", subject: peers, writes: []string{"sim/operator/README.md"},
+		command: figure + "networks; bin/holdfast sim operators --networks --seeds 1..5000",
+	},
 	{name: "crash-points", subject: engine, command: "go test -count=1 -timeout 0 ./sim -run TestEveryCrashPoint -args -every-op"},
-	{name: "search", subject: "raft, sim search", command: "go test -count=1 -timeout 0 ./sim/mutants -run TestSearchedMutants -args -search"},
+	{name: "search", subject: "raft, sim search", command: figure + "search", writes: []string{"docs/lab/search.md"}},
 	{name: "admission", subject: "how requests wait, the cost of an operation", command: "make admission CASES=2000"},
 	{name: "torture", subject: engine + ", " + peers},
 	{name: "torture-tls", subject: "TLS, the manual's procedures"},
@@ -73,10 +88,10 @@ var checks = []check{
 		needs: []need{debian, amd64, history, program("qemu-system-x86_64"), program("fakeroot"), program("objcopy")},
 	},
 	{name: "procedures", subject: engine + ", " + peers, needs: []need{linux}},
-	{name: "conformance", subject: api},
+	{name: "conformance", subject: api, command: figure + "conformance", writes: benchmarks},
 	{name: "conformance-e2e", subject: "flags, the process", command: "make conformance CONFORMANCE='-suite e2e'"},
-	{name: "conformance-proxy", subject: "grpc-proxy", command: "make conformance CONFORMANCE='-proxy -minimal'"},
-	{name: "differential", subject: api},
+	{name: "conformance-proxy", subject: "grpc-proxy", command: figure + "conformance-proxy", writes: benchmarks},
+	{name: "differential", subject: api, command: figure + "differential", writes: benchmarks},
 	{name: "differential-tls", subject: api, command: "make differential TLS=1"},
 	{name: "applications", subject: api, needs: []need{linux, maven, node, python}},
 	{name: "failures", subject: api, needs: []need{linux, history, program("strace")}},

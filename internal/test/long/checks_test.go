@@ -12,6 +12,8 @@ import (
 var notLong = []string{
 	// The shorter tiers, and targets that those tiers run in full.
 	"test", "test-quick", "check", "test-full", "test-grpc-go", "test-32-bit", "test-browser", "typecheck", "grpc-check", "sim-coverage",
+	// Targets whose commands a check runs as a figure, and then for the remaining seeds.
+	"sim", "sim-operators", "sim-networks",
 	// Others.
 	"test-long", "experiments",
 }
