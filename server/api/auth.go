@@ -67,7 +67,7 @@ func (s *Service) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb.Au
 	}
 	if !c.NoPassword {
 		var err error
-		if c.Hash, err = s.passwords.hash(ctx, r.Password); err != nil {
+		if c.Hash, err = s.passwords.Hash(ctx, r.Password); err != nil {
 			return nil, err
 		}
 	}
@@ -92,7 +92,7 @@ func (s *Service) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (
 func (s *Service) UserChangePassword(ctx context.Context, r *pb.AuthUserChangePasswordRequest) (*pb.AuthUserChangePasswordResponse, error) {
 	hash, err := clientHash(r.HashedPassword)
 	if r.Password != "" {
-		hash, err = s.passwords.hash(ctx, r.Password)
+		hash, err = s.passwords.Hash(ctx, r.Password)
 	}
 	if err != nil {
 		return nil, err
@@ -103,6 +103,10 @@ func (s *Service) UserChangePassword(ctx context.Context, r *pb.AuthUserChangePa
 	}
 	return &pb.AuthUserChangePasswordResponse{Header: h}, nil
 }
+
+// hashCostMax limits the cost of a hash that a client computed itself: every login of the user costs this member
+// 2^cost rounds.
+const hashCostMax = 18
 
 // clientHash reads a hash that a client has computed: base64 of bcrypt's text.
 func clientHash(text string) ([]byte, error) {

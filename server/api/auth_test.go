@@ -9,7 +9,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,7 +22,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/internal/budget"
+	"github.com/holdfast-db/holdfast/server/internal/password"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/server/token"
 )
@@ -85,7 +84,7 @@ func TestAuthenticate(t *testing.T) {
 func TestPasswordBounds(t *testing.T) {
 	s := newTester(t)
 	_, err := s.svc.UserAdd(bg, &pb.AuthUserAddRequest{Name: "u", Password: strings.Repeat("x", 73)})
-	refused[pb.AuthUserAddResponse](s, nil, err, errPasswordTooLong)
+	refused[pb.AuthUserAddResponse](s, nil, err, password.ErrTooLong)
 	added, err := s.svc.UserAdd(bg, &pb.AuthUserAddRequest{Name: "u", Password: strings.Repeat("x", 72)})
 	ok(s, added, err)
 	for password, want := range map[string]bool{strings.Repeat("x", 96): true, strings.Repeat("x", 71) + "yx": false} {
@@ -93,7 +92,7 @@ func TestPasswordBounds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := s.svc.passwords.compare(bg, view.Auth(), "u", password); got != want || err != nil {
+		if got, err := s.svc.passwords.Compare(bg, view.Auth(), "u", password); got != want || err != nil {
 			t.Errorf("login with %q: %t, %v; want %t", password, got, err, want)
 		}
 	}
@@ -109,36 +108,6 @@ func TestPasswordBounds(t *testing.T) {
 		resp, err := s.svc.UserChangePassword(bg, &pb.AuthUserChangePasswordRequest{Name: "u", HashedPassword: text})
 		refused(s, resp, err, want)
 	}
-	for _, cost := range []int{0, 3, 32, 99} {
-		if p := newPasswords(cost); p.cost != bcrypt.DefaultCost {
-			t.Errorf("cost %d gives %d", cost, p.cost)
-		}
-	}
-}
-
-func TestLoginPassesAnotherConnectionsQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p, began := newPasswords(bcrypt.MinCost), time.Now()
-		logIn := func(conn *budget.Conn) {
-			done, _ := p.takeSlot(peer.NewContext(t.Context(), &peer.Peer{LocalAddr: &budget.Addr{Conn: conn}}))
-			time.Sleep(time.Second)
-			done()
-		}
-		var flood sync.WaitGroup
-		busy := &budget.Conn{}
-		for range 20 * cap(p.slots) {
-			flood.Go(func() { logIn(busy) })
-		}
-		synctest.Wait()
-		logIn(&budget.Conn{})
-		if took := time.Since(began); took > 2*time.Second {
-			t.Errorf("a login of a second took %v beside the busy connection", took)
-		}
-		flood.Wait()
-		if took := time.Since(began); took > 21*time.Second {
-			t.Errorf("the busy connection took %v, so it didn't use all slots", took)
-		}
-	})
 }
 
 // TestCallerFromTokenOrCertificate: where a request's caller is found, and when

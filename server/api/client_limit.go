@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 )
 
 // perClientLimit limits each client's concurrent use of a resource. An idle client takes no memory.
@@ -75,7 +76,7 @@ type watcherCount struct {
 // countWatchers begins to count a stream's watchers for its connection.
 func (s *Service) countWatchers(conn WatchConn) *watcherCount {
 	w := &watcherCount{limit: s.watchers, client: conn, shown: activity.WatchesOf(conn.Context())}
-	if id := connIDOf(conn.Context()); id != (connID{}) {
+	if id := budget.ConnIDOf(conn.Context()); id != (budget.ConnID{}) {
 		w.client = id
 	}
 	return w

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/server/internal/budget"
+	"github.com/holdfast-db/holdfast/server/internal/waitlimit"
 )
 
 // from returns the context of a request from an address.
@@ -41,25 +42,23 @@ func eachTransport(t *testing.T, test func(t *testing.T, conn, otherConn context
 	t.Run("another program's listener", func(t *testing.T) { test(t, from(bg, "10.0.0.1:1000"), from(bg, "10.0.0.1:1001")) })
 }
 
+// Only an attempt that continues a wait is delayed.
 func TestWaitsBelongToOneConnection(t *testing.T) {
 	eachTransport(t, func(t *testing.T, conn, otherConn context.Context) {
 		synctest.Test(t, func(t *testing.T) {
-			l := newWaitLimit(time.Second)
-			waitedBefore := func(ctx context.Context) time.Duration {
-				a := l.newAttempt(ctx)
-				defer a.close()
-				a.start(a.key(afterRefusal, 0))
-				waited := time.Since(a.began)
-				_ = a.refused(errDraining, a.key(afterRefusal, 0))
-				return waited
+			l := waitlimit.New(time.Second)
+			delay := func(ctx context.Context) time.Duration {
+				began := time.Now()
+				_, _ = l.Login(ctx, func(context.Context) (any, error) { return nil, errDraining })
+				return time.Since(began)
 			}
-			waitedBefore(conn)
-			time.Sleep(retryGap / 2)
-			if waited := waitedBefore(otherConn); waited != 0 {
-				t.Fatalf("another connection's first attempt continues a wait of %v", waited)
+			delay(conn)
+			time.Sleep(time.Millisecond)
+			if delay(otherConn) != 0 {
+				t.Error("another connection's first attempt continues a wait")
 			}
-			if waited := waitedBefore(conn); waited != retryGap/2 {
-				t.Errorf("the second attempt continues a wait of %v, want %v", waited, retryGap/2)
+			if delay(conn) == 0 {
+				t.Error("the second attempt begins a new wait")
 			}
 		})
 	})

@@ -99,7 +99,7 @@ func (s *Service) checkPassword(ctx context.Context, users *auth.View, name, pas
 	if s.loginBytes.Add(bytes) > loginBytesMax {
 		return rpctypes.ErrGRPCRequestTooManyRequests
 	}
-	if ok, err := s.passwords.compare(ctx, users, name, password); !ok {
+	if ok, err := s.passwords.Compare(ctx, users, name, password); !ok {
 		return cmp.Or(err, auth.ErrFailed)
 	}
 	return nil

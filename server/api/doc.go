@@ -28,7 +28,7 @@
 //   - Errors have etcd's codes and texts ([ToGRPC]), because clients compare strings. The only
 //     exceptions are a few conditions for which etcd has no error. Package front makes the transient
 //     errors of reads, logins and streams retryable, until a renewal or the Go client's login has waited
-//     for the request timeout (wait_limit.go).
+//     for the request timeout (package waitlimit).
 //   - Every proposed command is well-formed, so every replica can apply every command in the log.
 //   - A response header never has a revision older than the request's own change. A keep-alive's
 //     header never has a revision newer than the renewal.

@@ -14,7 +14,7 @@ import (
 // Unary is the interceptor for all unary requests.
 func (g *Guard) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	if info.FullMethod == pb.Auth_Authenticate_FullMethodName && logsInPerStream(ctx) {
-		return g.waits.limitLogin(ctx, func(ctx context.Context) (any, error) { return g.unary(ctx, req, info, handler) })
+		return g.waits.Login(ctx, func(ctx context.Context) (any, error) { return g.unary(ctx, req, info, handler) })
 	}
 	return g.unary(ctx, req, info, handler)
 }
@@ -50,8 +50,8 @@ func (g *Guard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 // Stream is the interceptor for all streams.
 func (g *Guard) Stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 	if info.FullMethod == pb.Lease_LeaseKeepAlive_FullMethodName {
-		limited := &limitedRenewals{ServerStream: ss, attempt: g.waits.newAttempt(ss.Context())}
-		return limited.end(g.stream(srv, limited, info, handler), g.backend.Head().HasLeader)
+		limited := g.waits.Renewals(ss)
+		return limited.End(g.stream(srv, limited, info, handler), g.backend.Head().HasLeader)
 	}
 	return g.stream(srv, ss, info, handler)
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/waitlimit"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/server/token"
 )
@@ -23,7 +24,7 @@ const (
 	loginBytesMax      = 256 << 20
 	loginOverheadBytes = 16 << 10
 	// A login is repeated every loginPause, for loginPatience after its first transient error. The limit lets a
-	// client without a deadline leave a partitioned member. The Go client has a shorter limit (wait_limit.go).
+	// client without a deadline leave a partitioned member. The Go client has a shorter limit (package waitlimit).
 	loginPause    = 100 * time.Millisecond
 	loginPatience = 30 * time.Second
 )
@@ -38,7 +39,7 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 	defer s.loginBytes.Add(-bytes)
 	if s.loginBytes.Add(bytes) > loginBytesMax {
 		if s.backend.Head().HasLeader {
-			restartLoginWait(ctx)
+			waitlimit.RestartLogin(ctx)
 		}
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	}
@@ -74,8 +75,8 @@ func (s *Service) login(ctx context.Context, r *pb.AuthenticateRequest) (*pb.Aut
 	if !users.Enabled() {
 		return nil, auth.ErrNotEnabled
 	}
-	resume := pauseLoginWait(ctx)
-	ok, err := s.passwords.compare(ctx, users, r.Name, r.Password)
+	resume := waitlimit.PauseLogin(ctx)
+	ok, err := s.passwords.Compare(ctx, users, r.Name, r.Password)
 	resume()
 	if err != nil || !ok {
 		return nil, cmp.Or(err, auth.ErrFailed)

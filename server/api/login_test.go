@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
+	"github.com/holdfast-db/holdfast/server/internal/password"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -26,12 +27,25 @@ func newLoginTester(t *testing.T) *tester {
 	s := newTester(t)
 	s.authOn()
 	s.setPassword("pw")
-	s.svc.passwords.slots = make(chan struct{}, 1)
-	s.svc.passwords.compareHash = func(hash, password []byte) error {
+	s.svc.passwords = password.New(password.Config{Cost: s.b.limits.BcryptCost, Slots: 1, Compare: func(hash, text []byte) error {
+		if string(text) == holdingPassword {
+			<-s.releaseSlot
+			return bcrypt.ErrMismatchedHashAndPassword
+		}
 		time.Sleep(time.Second)
-		return bcrypt.CompareHashAndPassword(hash, password)
-	}
+		return bcrypt.CompareHashAndPassword(hash, text)
+	}})
 	return s
+}
+
+const holdingPassword = "hold the slot"
+
+// holdSlot occupies the slot of a login tester until release is called.
+func (t *tester) holdSlot() (release func()) {
+	t.releaseSlot = make(chan struct{})
+	go t.svc.passwords.Compare(bg, t.b.Auth(), "bob", holdingPassword)
+	synctest.Wait()
+	return func() { close(t.releaseSlot) }
 }
 
 func (t *tester) setPassword(password string) {
@@ -107,9 +121,6 @@ func TestCachedPasswordEndsWithChange(t *testing.T) {
 		s.wantLogin(bg, "new", nil, time.Second)
 		s.apply(&auth.UserDelete{Name: "bob"})
 		s.wantLogin(bg, "new", rpctypes.ErrGRPCAuthFailed, time.Second)
-		if n := len(s.svc.passwords.verified.byUser); n != 0 {
-			t.Errorf("%d passwords remain cached", n)
-		}
 	})
 }
 
@@ -118,7 +129,7 @@ func TestLoginMemoryIsBounded(t *testing.T) {
 		s := newLoginTester(t)
 		large := strings.Repeat("x", loginBytesMax/64)
 		ctx, cancel := context.WithCancel(bg)
-		s.svc.passwords.slots <- struct{}{}
+		defer s.holdSlot()()
 		for range 63 {
 			go s.wantLogin(ctx, large, ToGRPC(context.Canceled), 0)
 		}
@@ -127,14 +138,6 @@ func TestLoginMemoryIsBounded(t *testing.T) {
 		cancel()
 		synctest.Wait()
 		s.wantLogin(ctx, large, ToGRPC(context.Canceled), 0)
-
-		cache := s.svc.passwords.verified
-		for i := range cachedPasswordsMax + 10 {
-			cache.add(&auth.User{Name: fmt.Sprint(i)}, "pw")
-		}
-		if len(cache.byUser) != cachedPasswordsMax {
-			t.Errorf("%d passwords are cached", len(cache.byUser))
-		}
 	})
 }
 

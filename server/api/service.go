@@ -6,6 +6,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/holdfast-db/holdfast/server/internal/password"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -17,7 +18,7 @@ type Service struct {
 	flows      flowSubmitter // nil: direct requests don't name their client
 	limits     Limits
 	authorizer authorizer
-	passwords  *passwords
+	passwords  *password.Hasher
 	watchers   *perClientLimit // by connection
 	// renewalsAhead counts the pipelined lease renewals of all streams.
 	renewalsAhead atomic.Int64
@@ -33,8 +34,9 @@ func NewService(b Backend) *Service {
 	direct, _ := b.(Direct)
 	flows, _ := b.(flowSubmitter)
 	return &Service{backend: b, direct: direct, flows: flows, limits: limits,
-		authorizer: authorizer{backend: b, certUsers: limits.CertUsers}, passwords: newPasswords(limits.BcryptCost),
-		watchers: newPerClientLimit(limits.WatchersMax), rejected: new(rejectedTokens), queues: new(queueOrders),
+		authorizer: authorizer{backend: b, certUsers: limits.CertUsers},
+		passwords:  password.New(password.Config{Cost: limits.BcryptCost}),
+		watchers:   newPerClientLimit(limits.WatchersMax), rejected: new(rejectedTokens), queues: new(queueOrders),
 		scanning: make(chan struct{}, 1)}
 }
 

@@ -22,6 +22,8 @@ type tester struct {
 	*testing.T
 	svc *Service
 	b   *fakeBackend
+
+	releaseSlot chan struct{} // see holdSlot
 }
 
 func newTester(t *testing.T, edit ...func(*fakeBackend)) *tester {
@@ -29,7 +31,7 @@ func newTester(t *testing.T, edit ...func(*fakeBackend)) *tester {
 	for _, f := range edit {
 		f(b)
 	}
-	return &tester{t, NewService(b), b}
+	return &tester{T: t, svc: NewService(b), b: b}
 }
 
 var bg = context.Background()

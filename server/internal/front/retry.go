@@ -21,8 +21,8 @@ import (
 //   - client/v3 converts each of etcd's exact texts to an error without a gRPC status, whatever its code. Such an error
 //     is final in KeepAliveOnce, and in the login that precedes each watch stream.
 //
-// Those two retry loops have no limit, so package api marks an error as final once the client has waited for the request
-// timeout (wait_limit.go).
+// Those two retry loops have no limit, so package waitlimit marks an error as final once the client has waited for the
+// request timeout.
 
 // repeatable lists the methods that a client can safely repeat.
 var repeatable = []string{

@@ -1,4 +1,4 @@
-package api
+package waitlimit
 
 import (
 	"context"
@@ -9,22 +9,28 @@ import (
 	"google.golang.org/grpc"
 )
 
-// limitedRenewals is a keep-alive stream whose context ends when its client has waited too long for the next response.
+// Renewals is a keep-alive stream whose context ends when its client has waited too long for the next response.
 // The first renewal can continue a wait, because KeepAliveOnce opens a stream for each attempt.
-type limitedRenewals struct {
+type Renewals struct {
 	grpc.ServerStream
 
 	mu                 sync.Mutex
 	attempt            *attempt
 	lease              int64 // of the first request
 	received, answered uint64
-	ended              bool // the handler has returned, and only end uses the attempt
+	ended              bool // the handler has returned, and only End uses the attempt
 }
 
-func (s *limitedRenewals) Context() context.Context { return s.attempt.ctx }
+// Renewals limits the waits on a keep-alive stream. The caller must call End when the stream's handler has returned.
+func (l *Limit) Renewals(stream grpc.ServerStream) *Renewals {
+	return &Renewals{ServerStream: stream, attempt: l.newAttempt(stream.Context())}
+}
+
+// Context implements grpc.ServerStream.
+func (s *Renewals) Context() context.Context { return s.attempt.ctx }
 
 // RecvMsg implements grpc.ServerStream.
-func (s *limitedRenewals) RecvMsg(m any) error {
+func (s *Renewals) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
@@ -46,7 +52,7 @@ func (s *limitedRenewals) RecvMsg(m any) error {
 }
 
 // SendMsg implements grpc.ServerStream. The clock stops during the call, which blocks if the client doesn't read.
-func (s *limitedRenewals) SendMsg(m any) error {
+func (s *Renewals) SendMsg(m any) error {
 	s.mu.Lock()
 	a := s.attempt
 	if !s.ended {
@@ -61,14 +67,15 @@ func (s *limitedRenewals) SendMsg(m any) error {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.answered++; s.answered < s.received && !s.ended {
+	s.answered++
+	if s.answered < s.received && !s.ended {
 		a.start()
 	}
 	return err
 }
 
-// end returns the stream's status, given the handler's.
-func (s *limitedRenewals) end(err error, hasLeader bool) error {
+// End returns the stream's status, given the handler's.
+func (s *Renewals) End(err error, hasLeader bool) error {
 	s.mu.Lock()
 	s.ended = true
 	received, answered := s.received, s.answered

@@ -1,4 +1,4 @@
-package api
+package waitlimit
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 // attemptKey is the key of a login's attempt in its context.
 type attemptKey struct{}
 
-// limitLogin serves a login of the Go client within the limit.
-func (l *waitLimit) limitLogin(ctx context.Context, serve func(context.Context) (any, error)) (any, error) {
+// Login serves a login of the Go client within the limit.
+func (l *Limit) Login(ctx context.Context, serve func(context.Context) (any, error)) (any, error) {
 	a := l.newAttempt(ctx)
 	defer a.close()
 	key := a.key(afterRefusal, 0)
@@ -34,9 +34,9 @@ func (l *waitLimit) limitLogin(ctx context.Context, serve func(context.Context) 
 	return resp, err
 }
 
-// pauseLoginWait stops the clock of a login that waits for its turn among other logins, until resume is called. That
+// PauseLogin stops the clock of a login that waits for its turn among other logins, until resume is called. That
 // queue advances, and a final error would close the watches of a crowd that reconnects.
-func pauseLoginWait(ctx context.Context) (resume func()) {
+func PauseLogin(ctx context.Context) (resume func()) {
 	a, ok := ctx.Value(attemptKey{}).(*attempt)
 	if !ok {
 		return func() {}
@@ -50,8 +50,8 @@ func pauseLoginWait(ctx context.Context) (resume func()) {
 	}
 }
 
-// restartLoginWait is pauseLoginWait for a login that finds no room in that queue.
-func restartLoginWait(ctx context.Context) {
+// RestartLogin is PauseLogin for a login that finds no room in that queue.
+func RestartLogin(ctx context.Context) {
 	if a, ok := ctx.Value(attemptKey{}).(*attempt); ok {
 		a.began = time.Now()
 	}

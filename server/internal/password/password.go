@@ -1,4 +1,9 @@
-package api
+// Package password hashes and compares users' passwords with bcrypt. bcrypt is slow on purpose, and a client that guesses
+// passwords must not take the processors from all others. A member therefore computes a few hashes at a time, in slots
+// for which the connections take turns, and caches verified passwords (cache.go).
+//
+// Errors have a gRPC status.
+package password
 
 import (
 	"context"
@@ -15,52 +20,57 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
-// Bounds of passwords.
-const (
-	passwordBytesMax = 72 // bcrypt ignores the rest
-	// hashCostMax limits the cost of a hash that a client computed itself:
-	// every login of the user costs this member 2^cost rounds.
-	hashCostMax = 18
-)
+// bytesMax is the length of the longest password. bcrypt ignores further bytes.
+const bytesMax = 72
 
-// errPasswordTooLong has bcrypt's text, as etcd returns it.
-var errPasswordTooLong = status.Error(codes.Unknown, bcrypt.ErrPasswordTooLong.Error())
+// ErrTooLong has bcrypt's text, as etcd returns it.
+var ErrTooLong = status.Error(codes.Unknown, bcrypt.ErrPasswordTooLong.Error())
 
-// passwords hashes and compares passwords, a few at a time: bcrypt is slow on
-// purpose, and a client that guesses passwords must not take the processors
-// from all others.
-type passwords struct {
-	cost     int
-	slots    chan struct{}
-	verified *passwordCache
-	// dummyHash is compared for unknown users, so that the response time doesn't reveal which users exist.
-	dummyHash   func() []byte
-	compareHash func(hash, password []byte) error // bcrypt, except in tests
+// Config configures a Hasher. Only tests set Slots and Compare.
+type Config struct {
+	Cost    int                               // bcrypt's cost; an invalid cost means the default, as in etcd
+	Slots   int                               // concurrent hashes; 0 means half of the processors
+	Compare func(hash, password []byte) error // nil means bcrypt
 }
 
-// newPasswords takes bcrypt's cost. An invalid one means the default, as in
-// etcd.
-func newPasswords(cost int) *passwords {
-	if cost < bcrypt.MinCost || cost > bcrypt.MaxCost {
-		cost = bcrypt.DefaultCost
+// Hasher hashes and compares passwords. Its methods are safe for concurrent use.
+type Hasher struct {
+	cost     int
+	slots    chan struct{}
+	verified *cache
+	// dummyHash is compared for unknown users, so that the response time doesn't reveal which users exist.
+	dummyHash   func() []byte
+	compareHash func(hash, password []byte) error
+}
+
+// New returns a Hasher with an empty cache.
+func New(cfg Config) *Hasher {
+	if cfg.Cost < bcrypt.MinCost || cfg.Cost > bcrypt.MaxCost {
+		cfg.Cost = bcrypt.DefaultCost
 	}
-	return &passwords{
-		cost:        cost,
-		compareHash: bcrypt.CompareHashAndPassword,
-		verified:    newPasswordCache(),
-		slots:       make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
+	if cfg.Slots == 0 {
+		cfg.Slots = max(runtime.GOMAXPROCS(0)/2, 1)
+	}
+	if cfg.Compare == nil {
+		cfg.Compare = bcrypt.CompareHashAndPassword
+	}
+	return &Hasher{
+		cost:        cfg.Cost,
+		compareHash: cfg.Compare,
+		verified:    newCache(),
+		slots:       make(chan struct{}, cfg.Slots),
 		dummyHash: sync.OnceValue(func() []byte {
-			h, _ := bcrypt.GenerateFromPassword([]byte("nobody's"), cost) // short enough, a valid cost
+			h, _ := bcrypt.GenerateFromPassword([]byte("nobody's"), cfg.Cost) // short enough, a valid cost
 			return h
 		}),
 	}
 }
 
 // takeSlot waits for a free bcrypt slot. If err is nil, the caller must call done.
-func (p *passwords) takeSlot(ctx context.Context) (done func(), err error) {
+func (p *Hasher) takeSlot(ctx context.Context) (done func(), err error) {
 	endTurn, err := budget.ConnOf(ctx).Hash(ctx, cap(p.slots))
 	if err != nil {
-		return nil, ToGRPC(err)
+		return nil, status.FromContextError(err).Err()
 	}
 	if err := p.awaitSlot(ctx); err != nil {
 		endTurn()
@@ -69,20 +79,20 @@ func (p *passwords) takeSlot(ctx context.Context) (done func(), err error) {
 	return func() { <-p.slots; endTurn() }, nil
 }
 
-func (p *passwords) awaitSlot(ctx context.Context) error {
+func (p *Hasher) awaitSlot(ctx context.Context) error {
 	defer activity.TraceOf(ctx).Time(activity.Queue, stopwatch.Start())
 	select {
 	case p.slots <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return ToGRPC(ctx.Err())
+		return status.FromContextError(ctx.Err()).Err()
 	}
 }
 
-// hash returns a password's hash.
-func (p *passwords) hash(ctx context.Context, password string) ([]byte, error) {
-	if len(password) > passwordBytesMax {
-		return nil, errPasswordTooLong
+// Hash returns a password's hash.
+func (p *Hasher) Hash(ctx context.Context, password string) ([]byte, error) {
+	if len(password) > bytesMax {
+		return nil, ErrTooLong
 	}
 	done, err := p.takeSlot(ctx)
 	if err != nil {
@@ -93,8 +103,8 @@ func (p *passwords) hash(ctx context.Context, password string) ([]byte, error) {
 	return bcrypt.GenerateFromPassword([]byte(password), p.cost)
 }
 
-// compare reports whether a password is the named user's. It takes as long for a user that doesn't exist or has no
-// password as for a wrong password. As in etcd, only the first passwordBytesMax bytes count: older versions of etcd
+// Compare reports whether a password is the named user's. It takes as long for a user that doesn't exist or has no
+// password as for a wrong password. As in etcd, only the first bytesMax bytes count: older versions of etcd
 // accepted longer passwords, and their users may have been imported.
 //
 // The cache is consulted only inside a slot, which a miss holds for a whole comparison even if ctx ends. Otherwise a
@@ -102,14 +112,14 @@ func (p *passwords) hash(ctx context.Context, password string) ([]byte, error) {
 //
 // A connection that has just presented the user's password needs no slot to present the password again, because the Go
 // client logs in for each stream. That connection may be a proxy's, so a miss still blocks it for a whole comparison.
-func (p *passwords) compare(ctx context.Context, users *auth.View, name, password string) (bool, error) {
+func (p *Hasher) Compare(ctx context.Context, users *auth.View, name, password string) (bool, error) {
 	conn, u := budget.ConnOf(ctx), users.User(name)
 	if conn == nil {
 		conn = new(budget.Conn)
 	}
 	endTurn, err := conn.Hash(ctx, cap(p.slots))
 	if err != nil {
-		return false, ToGRPC(err)
+		return false, status.FromContextError(err).Err()
 	}
 	defer endTurn()
 	if proven := conn.Proven.Load(); proven != nil && u != nil && proven.Name == u.Name && proven.Since == u.Since {
@@ -133,7 +143,7 @@ func (p *passwords) compare(ctx context.Context, users *auth.View, name, passwor
 }
 
 // matches compares a password with that of u, which may be nil. The caller holds a slot.
-func (p *passwords) matches(u *auth.User, password string) bool {
+func (p *Hasher) matches(u *auth.User, password string) bool {
 	if u == nil || u.NoPassword || len(u.Hash) == 0 {
 		_ = p.compareHash(p.dummyHash(), []byte(password)) // only the duration matters
 		return false

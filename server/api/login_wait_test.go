@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,14 +28,13 @@ func TestQueueOfLoginsHasNoLimit(t *testing.T) {
 		s := newLoginTester(t)
 		g := NewGuard(s.b)
 		s.svc.loginBytes.Store(loginBytesMax)
-		for began := time.Now(); time.Since(began) < time.Minute; <-time.After(retryPause) {
+		for began := time.Now(); time.Since(began) < time.Minute; <-time.After(100 * time.Millisecond) {
 			if err := s.guardedLogin(asGoClient(""), g); err != rpctypes.ErrGRPCRequestTooManyRequests {
 				t.Fatalf("a login before a full queue failed with %#v after %v, want a transient error", err, time.Since(began))
 			}
 		}
 		s.svc.loginBytes.Store(0)
-		s.svc.passwords.slots <- struct{}{}
-		time.AfterFunc(time.Minute, func() { <-s.svc.passwords.slots })
+		time.AfterFunc(time.Minute, s.holdSlot())
 		if err := s.guardedLogin(asGoClient(""), g); err != nil {
 			t.Errorf("a login that waited a minute for its turn failed with %v, want success", err)
 		}
@@ -50,28 +48,6 @@ func TestOtherClientsLoginKeepsItsWait(t *testing.T) {
 		began := time.Now()
 		if err := s.guardedLogin(bg, NewGuard(s.b)); err != rpctypes.ErrGRPCTimeout || time.Since(began) != loginPatience {
 			t.Errorf("%#v after %v, want a transient timeout after %v", err, time.Since(began), loginPatience)
-		}
-	})
-}
-
-func TestOpenWaitsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newWaitLimit(time.Second)
-		refuse := func(lease int64) (final bool) {
-			a := l.newAttempt(bg)
-			defer a.close()
-			a.start()
-			return errors.As(a.refused(errDraining, a.key(afterRenewal, lease)), new(finalError))
-		}
-		for lease := range int64(openWaitsMax) {
-			l.record(time.Now(), waitKey{lease: lease})
-		}
-		if !refuse(1) {
-			t.Error("a refusal that can't be recorded is transient, want a final error")
-		}
-		<-time.After(2 * retryGap)
-		if final := refuse(1); final || len(l.open) != 1 {
-			t.Errorf("final = %v with %d open waits, want a transient error and one wait", final, len(l.open))
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package api
+package password
 
 import (
 	"crypto/hmac"
@@ -13,10 +13,10 @@ import (
 // cachedPasswordsMax is the number of users whose password is cached.
 const cachedPasswordsMax = 16384
 
-// passwordCache remembers the password that bcrypt last verified for each user, so that all clients of a user cost
+// cache remembers the password that bcrypt last verified for each user, so that all clients of a user cost
 // one comparison. An entry is an HMAC, under a random key that is never stored, of the password and its salted bcrypt
 // hash. The entry therefore matches nothing once the hash has changed.
-type passwordCache struct {
+type cache struct {
 	key []byte
 
 	mu     sync.Mutex
@@ -29,18 +29,18 @@ type cachedPassword struct {
 	mac   []byte
 }
 
-func newPasswordCache() *passwordCache {
-	return &passwordCache{key: []byte(rand.Text()), byUser: map[string]cachedPassword{}}
+func newCache() *cache {
+	return &cache{key: []byte(rand.Text()), byUser: map[string]cachedPassword{}}
 }
 
-func (c *passwordCache) mac(u *auth.User, password string) []byte {
+func (c *cache) mac(u *auth.User, password string) []byte {
 	h := hmac.New(sha256.New, c.key)
 	h.Write(u.Hash)
 	h.Write([]byte(password))
 	return h.Sum(nil)
 }
 
-func (c *passwordCache) has(u *auth.User, password string) bool {
+func (c *cache) has(u *auth.User, password string) bool {
 	c.mu.Lock()
 	entry := c.byUser[u.Name]
 	c.mu.Unlock()
@@ -48,7 +48,7 @@ func (c *passwordCache) has(u *auth.User, password string) bool {
 }
 
 // add records a verified password. A full cache evicts an arbitrary entry.
-func (c *passwordCache) add(u *auth.User, password string) {
+func (c *cache) add(u *auth.User, password string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name := range c.byUser {
@@ -61,7 +61,7 @@ func (c *passwordCache) add(u *auth.User, password string) {
 }
 
 // prune removes the entries of deleted users and replaced passwords, once per auth revision.
-func (c *passwordCache) prune(users *auth.View) {
+func (c *cache) prune(users *auth.View) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if users.Revision() <= c.pruned {

@@ -1,4 +1,11 @@
-package api
+// Package waitlimit limits how long a client waits for a lease renewal, and the Go client for the login that precedes
+// each of its streams. A holder must learn that its renewal fails before its lease ends, but KeepAliveOnce of client/v3
+// repeats the login and the renewal without a limit after every transient error. The member therefore adds up the
+// attempts, whatever delays or refuses them, and returns a final error after the request timeout.
+//
+// The time counts for each connection, not for the member. A client that meets an old condition for the first time
+// still gets a transient error, and can use its next endpoint.
+package waitlimit
 
 import (
 	"context"
@@ -9,15 +16,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-)
 
-// This file limits how long a client waits for a lease renewal, and the Go client for the login that precedes each of
-// its streams. A holder must learn that its renewal fails before its lease ends, but KeepAliveOnce of client/v3 repeats
-// the login and the renewal without a limit after every transient error. The member therefore adds up the attempts,
-// whatever delays or refuses them, and returns a final error after the request timeout.
-//
-// The time counts for each connection, not for the member. A client that meets an old condition for the first time
-// still gets a transient error, and can use its next endpoint.
+	"github.com/holdfast-db/holdfast/server/internal/budget"
+)
 
 const (
 	// retryGap is the longest time after a refusal in which the next attempt continues the same wait.
@@ -26,13 +27,13 @@ const (
 	retryPause = 100 * time.Millisecond
 	// attemptMin is the least time that an attempt gets. A later refusal is held until the deadline, and is final.
 	attemptMin = 500 * time.Millisecond
-	// openWaitsMax bounds the memory of waitLimit. A refusal that can't be recorded is final.
+	// openWaitsMax bounds the memory of Limit. A refusal that can't be recorded is final.
 	openWaitsMax = 1 << 16
 )
 
 // waitKey identifies the attempts that belong to one wait.
 type waitKey struct {
-	conn  connID
+	conn  budget.ConnID
 	kind  waitKind
 	lease int64 // only for afterRenewal
 }
@@ -45,8 +46,8 @@ const (
 	afterLogin                   // that succeeded late; continued by any renewal
 )
 
-// waitLimit holds the waits whose clients are between two attempts.
-type waitLimit struct {
+// Limit holds the waits whose clients are between two attempts.
+type Limit struct {
 	timeout time.Duration
 
 	mu    sync.Mutex
@@ -56,13 +57,13 @@ type waitLimit struct {
 
 type openWait struct{ began, lastAttempt time.Time }
 
-// newWaitLimit derives the request timeout as the server's settings do.
-func newWaitLimit(election time.Duration) *waitLimit {
-	return &waitLimit{timeout: 5*time.Second + 2*election, open: map[waitKey]openWait{}}
+// New returns a Limit. It derives the request timeout from the election timeout, as the server's settings do.
+func New(election time.Duration) *Limit {
+	return &Limit{timeout: 5*time.Second + 2*election, open: map[waitKey]openWait{}}
 }
 
 // began returns the start of the oldest wait that an attempt continues, or now.
-func (l *waitLimit) began(now time.Time, keys ...waitKey) time.Time {
+func (l *Limit) began(now time.Time, keys ...waitKey) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	began := now
@@ -75,7 +76,7 @@ func (l *waitLimit) began(now time.Time, keys ...waitKey) time.Time {
 }
 
 // record keeps a wait open for the next attempt. It returns false if too many waits are open.
-func (l *waitLimit) record(began time.Time, keys ...waitKey) bool {
+func (l *Limit) record(began time.Time, keys ...waitKey) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
@@ -92,7 +93,7 @@ func (l *waitLimit) record(began time.Time, keys ...waitKey) bool {
 	return true
 }
 
-func (l *waitLimit) forget(keys ...waitKey) {
+func (l *Limit) forget(keys ...waitKey) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, key := range keys {
@@ -102,8 +103,8 @@ func (l *waitLimit) forget(keys ...waitKey) {
 
 // attempt is one login, or the unanswered renewals of one stream. Its methods are not safe for concurrent use.
 type attempt struct {
-	limit  *waitLimit
-	conn   connID
+	limit  *Limit
+	conn   budget.ConnID
 	parent context.Context
 	ctx    context.Context // ends at the deadline, with the cause errWaitedTooLong
 	cancel context.CancelCauseFunc
@@ -117,8 +118,8 @@ type attempt struct {
 var errWaitedTooLong = status.Error(codes.Unavailable, rpctypes.ErrorDesc(rpctypes.ErrGRPCTimeout))
 
 // newAttempt returns an attempt whose clock is stopped. The caller must call close.
-func (l *waitLimit) newAttempt(ctx context.Context) *attempt {
-	a := &attempt{limit: l, conn: connIDOf(ctx), parent: ctx}
+func (l *Limit) newAttempt(ctx context.Context) *attempt {
+	a := &attempt{limit: l, conn: budget.ConnIDOf(ctx), parent: ctx}
 	a.ctx, a.cancel = context.WithCancelCause(ctx)
 	return a
 }
