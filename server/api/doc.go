@@ -59,6 +59,27 @@
 // the store's history, where the watcher has a cursor. Responses encode themselves
 // ([WatchMessage]), so thousands of watchers of one key share one encoding of each event.
 //
+// # Files by subject
+//
+//   - The service: service.go, backend.go (the interface to a member), register.go, errors.go, version.go.
+//   - Checks of every request: guard.go and intercept.go; client_limit.go. Package waitlimit limits retries.
+//   - Permissions: rules.go, caller.go, authorize.go.
+//   - Users and logins: auth.go, login.go. Package password computes the hashes.
+//   - Keys: kv.go, direct.go (the fast path), range_stream.go, txn_predict.go; validation in check.go and
+//     intervals.go.
+//   - Watches: watch.go, watch_auth.go, watch_message.go.
+//   - Leases: lease.go; keep-alive streams in keepalive.go, keepalive_auth.go and renewal_queue.go.
+//   - Locks and elections: lock.go and election.go, on top of queue.go, queue_contender.go, queue_order.go,
+//     queue_reader.go and queue_withdraw.go.
+//   - Members: cluster.go, reconfigure.go.
+//   - Maintenance: maintenance.go, snapshot.go, downgrade.go, lineage.go.
+//   - Holdfast's own services: follow.go (continuous backup); diagnosis.go and usage.go ("holdfast top" and "holdfast
+//     du").
+//   - Rejections because of the member's condition: quota.go, memory_full.go, stalled_disk.go, data_dir_removed.go,
+//     drain.go.
+//   - Memory for responses: responses.go, reservation.go, payload.go.
+//   - Conversion and encoding: from_pb.go, to_pb.go; codec.go, decode.go, encode.go, list.go (large ranges), wire.go.
+//
 // # Differences from etcd
 //
 //   - Transactions nest at most state.TxnDepthMax deep. etcd limits only the number of operations,

@@ -116,6 +116,27 @@
 // refuse its connections; removal.go decides when those refusals are sufficient
 // (Output.Removed).
 //
+// # Files by subject
+//
+//   - The interface to a driver: api.go, config.go, defaults.go, open.go, idle.go, inline_events.go.
+//   - The actors: core_actor.go, log_actor.go, apply_actor.go; their messages in events.go and frame.go.
+//   - Writes: writes.go, pending.go, backlog.go, policy.go (batching), callers.go, share.go; forward.go and
+//     forward_codec.go.
+//   - Admission: turns.go, flow.go, estimates.go, commits.go, lag.go.
+//   - Reads and watches: reads.go; apply_watch.go, watch_sessions.go.
+//   - Leases: lessor.go (deadlines), apply_leases.go, renewals.go, revocations.go, checkpoint.go, stalls.go.
+//   - Leadership: first_election.go, leader_transfer.go, hand_over.go.
+//   - Membership: member_change.go, reconfigure.go, duplicate_change.go, readmit.go, removal.go.
+//   - Snapshots and memory: snapshots.go, snapshot_schedule.go, snapshot_files.go; memory.go.
+//   - Proof that the WAL was synced: mark_timer.go, superblock_pace.go.
+//   - Full and slow disks: disk_space.go, disk_budget.go, full_disk_vote.go, reclaim.go, reclaim_log.go;
+//     stalled_disk.go.
+//   - Corruption: scrub.go, damage.go, repair.go, rebuild.go.
+//   - Diverged state: state_hash.go, state_origin.go, diverged_state.go.
+//   - Identity: lineage.go, lost_state.go, duplicate_process.go, volumes.go.
+//   - A stopped member's directory: checkup.go, salvage.go, restore.go, force_new_cluster.go.
+//   - Observation: stats.go, timing.go, replay.go; inspect.go and inspect_load.go for the simulator.
+//
 // # Not implemented
 //
 // Leader lease reads (thesis §6.4.1), because they depend on bounded clock drift.

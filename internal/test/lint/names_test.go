@@ -166,3 +166,28 @@ func TestWrongNamesAreSeen(t *testing.T) {
 		t.Errorf("found %q", got)
 	}
 }
+
+// TestFileListsAreComplete requires a package comment with the section "Files by subject" to name each source file there.
+func TestFileListsAreComplete(t *testing.T) {
+	p, lists := readTree(t), 0
+	for _, doc := range p.files {
+		if path.Base(doc) != "doc.go" {
+			continue
+		}
+		_, list, found := strings.Cut(readProject(t, doc), "// # Files by subject\n")
+		if !found {
+			continue
+		}
+		lists++
+		list, _, _ = strings.Cut(list, "// # ")
+		for _, file := range p.files {
+			source := path.Dir(file) == path.Dir(doc) && path.Ext(file) == ".go" && !strings.HasSuffix(file, "_test.go")
+			if source && file != doc && !strings.Contains(list, " "+path.Base(file)) {
+				t.Errorf("%s omits %s: add the file to the section \"Files by subject\"", doc, path.Base(file))
+			}
+		}
+	}
+	if lists == 0 {
+		t.Error("no package comment has the section")
+	}
+}
