@@ -17,7 +17,7 @@ COMMANDS = $(call packages,./cmd/... ./ctl/...)
 COMMANDS_RACE = $(addprefix ./ctl/internal/,access admin archive backup console coordination diagnose keys keyspace serve)
 # PLAIN: packages that start no goroutine. The CONCURRENT tests of MIXED do, and run like RACE.
 PLAIN  = $(filter-out $(TIMED),$(call packages,$(MIXED) ./raft/... ./transport ./vfs ./sim/internal/... ./internal/member/... ./internal/web/... \
-	$(addprefix ./server/,auth batch interchange options replica token internal/datadir internal/sorted internal/statehash) \
+	$(addprefix ./server/,auth batch interchange options replica token internal/datadir internal/sorted internal/statehash internal/window) \
 	$(addprefix ./internal/,disk base/offheap base/periodic base/pki base/textfile testbed/checkout testbed/mvccmodel testbed/proc)))
 MIXED  = ./mvcc ./wal
 CONCURRENT = ViewsBesideWriter|OpenReadsAhead
