@@ -47,7 +47,8 @@ func (n *Node) reportOf(id NodeID) PeerReport {
 // the randomized timeouts among the other voters, in their order, and maps this member's timeout into its part.
 // Equal voters share their parts, so a cluster of equals keeps its timeouts. Later campaigns use the whole range.
 func (n *Node) orderTimeout() {
-	ahead, equal, all := 0, 1, 1
+	ahead := 0
+	equal, all := 1, 1 // both count this member
 	for _, m := range n.config().Members {
 		if !m.votes() || m.ID == n.leader || m.ID == n.cfg.ID {
 			continue

@@ -26,7 +26,8 @@ type Account struct {
 func (a *Account) Add(method string, counts *diagnosis.Counts) {
 	a.mu.Lock()
 	heir := a.heir
-	if a.counts.Add(counts, 1); counts.Requests > 0 {
+	a.counts.Add(counts, 1)
+	if counts.Requests > 0 {
 		a.method = method
 	}
 	a.mu.Unlock()
@@ -123,11 +124,14 @@ func (c *Conn) Account(r *Registry, user string, identify func() diagnosis.Ident
 		}
 	}
 	a := &Account{Identity: identify(), counts: diagnosis.Counts{Connects: 1}}
-	if a.User = user; len(c.accounts) == usersMax {
+	a.User = user
+	if len(c.accounts) == usersMax {
 		a.User = diagnosis.Others
 	}
-	c.registry, c.accounts = r, append(c.accounts, a)
-	if r.add(a); c.closed {
+	c.registry = r
+	c.accounts = append(c.accounts, a)
+	r.add(a)
+	if c.closed {
 		r.retire(a)
 	}
 	return a

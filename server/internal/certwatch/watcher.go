@@ -45,7 +45,7 @@ type result struct {
 	certificates []reason.Certificate
 }
 
-// New returns a Watcher without planes.
+// New returns a Watcher that has no certificates to check yet. [Watcher.NewPlane] adds the client or peer certificates.
 func New(log *slog.Logger) *Watcher {
 	w := &Watcher{log: log, now: time.Now}
 	w.latest.Store(&result{})

@@ -117,7 +117,8 @@ func (w *Bytes) Wait(now time.Duration, inFlight int64) (wait bool, pause time.D
 	}
 	spacing := times(min(w.latency.last, w.latency.target()), 0.8*float64(w.burst)/float64(w.size))
 	spacing = min(spacing, w.latency.last) // a write may be larger than the window
-	if pause = w.burstAt + spacing - now; inFlight > 0 && pause >= time.Microsecond {
+	pause = w.burstAt + spacing - now
+	if inFlight > 0 && pause >= time.Microsecond {
 		return true, pause
 	}
 	w.BeginBurst(now)
