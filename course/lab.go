@@ -119,7 +119,8 @@ func startWorkspace(p *cli.Printer, sources *rebuild.Tree, l *lab.Lab, dir, lang
 		if l == lab.Service {
 			start = lab.StartService
 		}
-		if file, err = start(sources.Files, language, dir); file == external.ManifestFile {
+		file, err = start(sources.Files, language, dir)
+		if file == external.ManifestFile {
 			note = fmt.Sprintf("Only go and python have skeletons. For %q, follow %s.\n", language, filepath.Join(dir, lab.SpecificationFile))
 		}
 	case l != lab.Raft:

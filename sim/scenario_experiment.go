@@ -22,7 +22,8 @@ type experiment struct {
 // experimentSettings are the first words of these settings.
 var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "priority", "fsync", "disk", "jitter", "bandwidth", "cpu", "probe", "closing"}
 
-// experimentWords adds the first words of the steps, for suggestions.
+// experimentWords are the words that can begin an experiment's step or setting. The error for an unknown word suggests
+// the closest word.
 var experimentWords = append([]string{"load", "measure", "end"}, experimentSettings...)
 
 // experimentSetting reads one of experimentSettings, or a load that precedes the first step. It

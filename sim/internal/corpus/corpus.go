@@ -70,7 +70,8 @@ func Operators(seed uint64) string {
 func ReadLines(name string) (lines []string, err error) {
 	text, err := os.ReadFile(name)
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			lines = append(lines, line)
 		}
 	}

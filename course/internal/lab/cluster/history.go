@@ -72,7 +72,9 @@ type observation struct {
 var model = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, output any) (bool, any) {
-		value, op, seen := state.(string), input.(*operation), output.(observation)
+		value := state.(string)
+		op := input.(*operation)
+		seen := output.(observation)
 		if seen.known && seen.text != value {
 			return false, nil
 		}

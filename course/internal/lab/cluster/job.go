@@ -70,7 +70,7 @@ func (j Job) perform(c Check, s Solution, raft consensus.Protocol) Outcome {
 		left = budgetOfProgram * max(c.shares, 1)
 	}
 	var shown *world
-	runs, shownRun, operations := 0, 0, 0
+	var runs, shownRun, operations int
 	for ; runs < c.runs || c.runs == 0 && (left > 0 || runs < runsMin); runs++ {
 		w := j.run(c, runs, s, raft, false)
 		left -= w.work

@@ -83,7 +83,8 @@ func (o *order) permits(f Faults) bool {
 
 // keep decides a change of a name or of a size. It overrules the wish to keep a change that follows a lost change.
 func (o *order) keep(e *event, wish bool) bool {
-	cut, place, fault := o.cutFiles, o.file[e], ReorderedWrites
+	cut := o.cutFiles
+	place, fault := o.file[e], ReorderedWrites
 	if e.changesName() {
 		cut = o.cutDirs
 		place, fault = e.dir(), ReorderedNames

@@ -81,7 +81,9 @@ func (h *host) handle(kind disk.OpKind, name string, open func(string) (vfs.File
 	if h.nodes[name] == nil {
 		h.nodes[name] = &node{name: name, dirty: map[int64]bool{}}
 	}
-	if f.node, h.open[f] = h.nodes[name], true; len(h.open) > openFilesMax && h.w.lab {
+	f.node = h.nodes[name]
+	h.open[f] = true
+	if len(h.open) > openFilesMax && h.w.lab {
 		panic(&failure{verdict: wrong, rule: ruleCost, reason: fmt.Sprintf("the engine has more than %d open files; close a file after its last use", openFilesMax)})
 	}
 	return f, nil

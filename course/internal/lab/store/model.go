@@ -52,7 +52,8 @@ func newModel() model {
 	return model{current: empty, previous: empty, possible: []*state{empty}}
 }
 
-// propose makes each prefix of the writes possible, and returns the state after all of them.
+// propose records the writes of a Commit that has begun. A crash may keep any prefix of those writes, so the state after
+// each write becomes possible. propose returns the state after the last write.
 func (m *model) propose(writes []write) *state {
 	last := m.current
 	m.possible = slices.Clip(m.possible)

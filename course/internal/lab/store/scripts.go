@@ -178,9 +178,11 @@ func damagedHeaders(c *checker) {
 // misplacedSectors makes files, pages and records that differ in few bytes: versions of a few keys with values of one size.
 func misplacedSectors(c *checker) {
 	tiny := workload{commits: 12, keys: 2, size: 8, uniform: true}
-	restarted, grouped, paged := tiny, tiny, tiny
+	restarted := tiny
 	restarted.restartEvery = 1 // each version in a file of its own
+	grouped := tiny
 	grouped.keys, grouped.group = 6, 3
+	paged := tiny
 	paged.keys, paged.group = 40, 10
 	paged.size, paged.compactEvery = 300, 2
 	search(misplacements).times(0.5).each(tiny, restarted, restarted, grouped, paged, uniform)(c)

@@ -44,7 +44,8 @@ func crashes(c *checker, script []step, l workload, work int64) {
 	}})
 }
 
-// tears goes through allTears at each class of the syncs in the last commits of a script.
+// tears cuts the power before the syncs of a script's last commits, and tears one unsynced write. Each class of syncs
+// gets the tears of allTears in order, one for each trial.
 func tears(c *checker, script []step, l workload, work int64) {
 	list, turns := allTears(), map[class]int{}
 	wanted := func(p *point) bool {
@@ -52,11 +53,13 @@ func tears(c *checker, script []step, l workload, work int64) {
 	}
 	c.plan(c.survey(script), sweep{work: work, wanted: wanted, trial: func(p *point, _ int) {
 		w, cut := p.world.fork(), c.restart(tearOne)
-		if cut.tear = list[turns[p.class]%len(list)]; cut.tear != nil && cut.tear.flaw == 0 {
+		cut.tear = list[turns[p.class]%len(list)]
+		if cut.tear != nil && cut.tear.flaw == 0 {
 			cut.ending = cutShort
 		}
 		turns[p.class]++
-		if w.play(cut); l.size < blockBytes || c.oneIn(4) {
+		w.play(cut)
+		if l.size < blockBytes || c.oneIn(4) {
 			w.play(c.lookalike(w), c.restart(loseAll))
 		}
 	}})
@@ -97,18 +100,63 @@ func (c *checker) anyWorld(points []*point) *world {
 	return pick(c.dice, worlds...)
 }
 
+// The odds of the optional steps of an aftermath. Each step occurs once in so many times.
+const (
+	interruptedRecoveryOdds = 6 // for each of up to interruptedRecoveriesMax restarts in a row
+	compactionOdds          = 3
+	secondCommitOdds        = 4
+
+	interruptedRecoveriesMax = 3
+)
+
+// sequel is the work between the recovery of an aftermath and its last power cut.
+type sequel int
+
+const (
+	noWrites          sequel = iota // the recovered state itself must be durable
+	interruptedCommit               // the power fails within a Commit
+	nextCheckpoint                  // see untilCheckpoint
+	wholeCommits                    // one Commit, or two
+)
+
+// chooseSequel draws a sequel. The chances are in twelfths:
+//
+//	                    noWrites   interruptedCommit   nextCheckpoint   wholeCommits
+//	after a kill        4          2                   1                5
+//	after a power cut   0          3                   1                8
+//
+// A workload without compactions gets wholeCommits instead of nextCheckpoint.
+func (c *checker) chooseSequel(how ending, l workload) sequel {
+	switch n := c.dice.IntN(12); {
+	case n < 4 && how == kill:
+		return noWrites
+	case n%4 == 0:
+		return interruptedCommit
+	case n == 11 && l.compactEvery > 0:
+		return nextCheckpoint
+	}
+	return wholeCommits
+}
+
+// visitsMax returns how many syncs with the same combination of unsynced changes get power cuts from aftermath.
+func (c *checker) visitsMax() int {
+	switch {
+	case c.everyPoint:
+		return 40
+	case c.deep:
+		return 0 // the checks with small stores reach the same windows at a lower cost
+	}
+	return 4
+}
+
 // aftermath restarts a world and continues the run, because many recovery bugs appear only after more writes and crashes.
 // Chance alone would rarely hit a short window in those steps, so aftermath also cuts the power at each sync that finds an
 // unfamiliar combination of unsynced changes.
 func (c *checker) aftermath(w *world, how ending, l workload) {
-	next, visitsMax := c.restart(how), 4
-	for i := 0; i < 3 && (c.oneIn(6) || i == 0 && c.crashTwice); i++ {
-		w, next = c.interrupt(w, next), c.anyRestart()
-	}
-	if c.everyPoint {
-		visitsMax = 40
-	} else if c.deep {
-		visitsMax = 0 // the checks with small stores reach the same windows at a lower cost
+	next := c.restart(how)
+	for i := 0; i < interruptedRecoveriesMax && (c.oneIn(interruptedRecoveryOdds) || i == 0 && c.crashTwice); i++ {
+		w = c.interrupt(w, next)
+		next = c.anyRestart()
 	}
 	var windows []*world
 	watch := func(op disk.Op) {
@@ -117,22 +165,25 @@ func (c *checker) aftermath(w *world, how ending, l workload) {
 		}
 		if kinds := w.unsyncedKinds(); len(kinds) > 1 {
 			key := fmt.Sprint(w.past.kind, kinds)
-			if c.visits[key]++; c.visits[key] <= visitsMax {
+			c.visits[key]++
+			if c.visits[key] <= c.visitsMax() {
 				windows = append(windows, w.interrupted())
 			}
 		}
 	}
-	if w.perform(next, watch); l.compactEvery > 0 && c.oneIn(3) {
+	w.perform(next, watch)
+	if l.compactEvery > 0 && c.oneIn(compactionOdds) {
 		w.perform(c.compact(0), watch)
 	}
-	switch n := c.dice.IntN(12); {
-	case n < 4 && next.ending == kill: // the recovered state itself must be durable
-	case n%4 == 0:
+	switch c.chooseSequel(next.ending, l) {
+	case noWrites:
+	case interruptedCommit:
 		w = c.interrupt(w, c.lookalike(w))
-	case n == 11 && l.compactEvery > 0:
+	case nextCheckpoint:
 		c.untilCheckpoint(w, l)
-	default:
-		if w.perform(c.lookalike(w), watch); c.oneIn(4) {
+	case wholeCommits:
+		w.perform(c.lookalike(w), watch)
+		if c.oneIn(secondCommitOdds) {
 			w.play(c.lookalike(w))
 		}
 	}
@@ -267,7 +318,9 @@ func misplacements(c *checker, script []step, _ workload, work int64) {
 // lifetime plays a script on one disk. It interrupts many of the steps that change names, but never two in a row, so
 // that an engine can finish a checkpoint. A step in which a name gains a digit gets a kill at each of its points.
 func lifetime(c *checker, script []step, _ workload, work int64) {
-	w, spared, lengths := c.newWorld(), false, map[string]int{}
+	w := c.newWorld()
+	spared := false
+	lengths := map[string]int{}
 	var rollovers []*point
 	for going := c.within(work); len(script) > 0 && going(); script = script[1:] {
 		points := w.points(script[0])
@@ -283,7 +336,8 @@ func lifetime(c *checker, script []step, _ workload, work int64) {
 		if grown {
 			rollovers = append(rollovers, points...)
 		}
-		if spared = !spared || c.oneIn(4) || c.deep && !c.oneIn(3); !spared {
+		spared = !spared || c.oneIn(4) || c.deep && !c.oneIn(3)
+		if !spared {
 			w = c.anyWorld(points[first+1:]).fork()
 			w.play(c.restart(pick(c.dice, kill, keepAll, c.anyCut(w))))
 		}
@@ -291,7 +345,8 @@ func lifetime(c *checker, script []step, _ workload, work int64) {
 	w.play(c.restart(loseAll))
 	going := c.within(work / 4)
 	for _, p := range rollovers {
-		if w = p.world; w != nil && going() {
+		w = p.world
+		if w != nil && going() {
 			w.play(c.restart(kill))
 			w.play(c.lookalike(w), c.restart(loseAll))
 		}
@@ -304,7 +359,8 @@ func plain(c *checker, script []step, _ workload, _ int64) {
 	w, moments := c.newWorld(), map[stepKind][]*world{}
 	for _, s := range script {
 		discarded := false
-		if w.perform(s, func(op disk.Op) { discarded = discarded || discards(op) }); discarded && len(moments[s.kind]) < 10 {
+		w.perform(s, func(op disk.Op) { discarded = discarded || discards(op) })
+		if discarded && len(moments[s.kind]) < 10 {
 			moments[s.kind] = append(moments[s.kind], w.fork())
 		}
 	}

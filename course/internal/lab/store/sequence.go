@@ -54,16 +54,18 @@ type event struct {
 	disk.Op
 	earlier *event
 	faults  Faults // that have occurred in this event
-	// A disk operation:
+
+	// The following fields describe a disk operation.
 	err, injected error
 	repeats       bool // the file already had the bytes of this write
 	shortens      bool // this truncation removed data
 	// newName marks the sync of a file whose name was unsynced. syncsName means that this sync also synced the directory.
 	newName, syncsName bool
-	// Any other event:
-	row, text string
-	from, to  *state // around a Commit
-	fates     map[*event]fate
+
+	// The following fields describe a call, its result or a fault.
+	row, text string          // Row.Kind and Row.Text
+	from, to  *state          // the states before and after a Commit
+	fates     map[*event]fate // the effect of a fault on each event that the fault concerns
 }
 
 func (w *world) record(e *event) {

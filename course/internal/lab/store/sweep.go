@@ -208,7 +208,9 @@ type sweep struct {
 
 // plan adds a sweep over the wanted points to the check. The trials run in runSweeps.
 func (c *checker) plan(points []*point, s sweep) {
-	index, seen, rank := map[class]int{}, map[variant]int{}, map[*point]int{}
+	index := map[class]int{}
+	seen := map[variant]int{}
+	rank := map[*point]int{}
 	for _, i := range c.dice.Perm(len(points)) {
 		p := points[i]
 		if !s.wanted(p) {

@@ -101,13 +101,15 @@ func (l *life) effect(parts ...any) bool {
 	return l.process != nil
 }
 
-// endCall returns recordedCall.outputs.
+// endCall adds a call's result and the Node's view to the hash of the life's outputs, and returns that hash. It returns 0
+// if the life has failed.
 func (l *life) endCall(n consensus.Node, accepted bool) uint64 {
 	var v consensus.View
 	if viewer, ok := n.(consensus.Viewer); ok {
 		v = viewer.View()
 	}
-	if v.Entry = nil; l.failed {
+	v.Entry = nil
+	if l.failed {
 		return 0
 	}
 	l.effect(accepted, v)

@@ -145,7 +145,9 @@ func (r *reader) take(n uint64) []byte {
 	return b
 }
 func (r *reader) entry() entry {
-	k, rev, n := r.num(), r.num(), r.num()
+	k := r.num()
+	rev := r.num()
+	n := r.num()
 	e := entry{key: string(r.take(k)), rev: rev, del: n == 0}
 	if n > 0 {
 		e.value = r.take(n - 1)
@@ -236,7 +238,8 @@ func (s *Store) writeTable(level int, es []entry) *table {
 	start := 0
 	seal := func() (off, size uint64) {
 		b = le.AppendUint32(b, t.sum(uint64(start), b[start:]))
-		off, size, start = uint64(start), uint64(len(b)-start), len(b)
+		off, size = uint64(start), uint64(len(b)-start)
+		start = len(b)
 		return
 	}
 	filter := make([]byte, len(es)+7)
@@ -244,7 +247,8 @@ func (s *Store) writeTable(level int, es []entry) *table {
 		for _, x := range bits(e.key, filter) {
 			filter[x/8] |= 1 << (x % 8)
 		}
-		if b = put(b, e); len(b)-start >= blockMax || i == len(es)-1 {
+		b = put(b, e)
+		if len(b)-start >= blockMax || i == len(es)-1 {
 			off, size := seal()
 			index = nums(put(index, bare(e)), off, size)
 		}
@@ -311,7 +315,8 @@ func (s *Store) find(t *table, want entry) (entry, bool) {
 		t.cache[h.off] = t.block(f, h.off, h.size).entries(nil)
 	}
 	es := t.cache[h.off]
-	if i, _ = slices.BinarySearchFunc(es, want, order); i == len(es) {
+	i, _ = slices.BinarySearchFunc(es, want, order)
+	if i == len(es) {
 		return entry{}, false
 	}
 	return es[i], es[i].key == want.key
@@ -347,7 +352,13 @@ func (s *Store) encode(add, drop []*table) []byte {
 	return b
 }
 func (s *Store) apply(r reader) {
-	s.next, s.logNum, s.logSalt, s.flushed, s.compacted, s.debt, s.base = r.num(), r.num(), r.num(), r.num(), r.num(), r.num(), r.num()
+	s.next = r.num()
+	s.logNum = r.num()
+	s.logSalt = r.num()
+	s.flushed = r.num()
+	s.compacted = r.num()
+	s.debt = r.num()
+	s.base = r.num()
 	for range r.num() {
 		l, n := r.num(), r.num()
 		s.level[l] = slices.DeleteFunc(slices.Clone(s.level[l]), func(t *table) bool { return t.num == n })
@@ -476,7 +487,8 @@ func limit(level int) uint64 { return level1Max << (2 * (level - 1)) }
 
 // merge with to == 0 is a full merge, whose result goes to the first level with room.
 func (s *Store) merge(top []*table, to int) {
-	in, bottom, deep := slices.Clone(top), true, to > 1
+	in := slices.Clone(top)
+	bottom, deep := true, to > 1
 	s.deep = deep
 	defer func() { s.deep = false }()
 	if to > 0 {
@@ -517,7 +529,8 @@ func (s *Store) merge(top []*table, to int) {
 	for i, e := range kept {
 		n += len(e.key) + len(e.value) + 8
 		if i == len(kept)-1 || n >= tableMax && (kept[i+1].key != e.key || has("key-split-over-tables")) {
-			out, start, n = append(out, s.writeTable(to, kept[start:i+1])), i+1, 0
+			out = append(out, s.writeTable(to, kept[start:i+1]))
+			start, n = i+1, 0
 		}
 	}
 	s.edit(out, in)
