@@ -422,9 +422,10 @@ func (a *Archive) newerFiles() (list []string) {
 // ErrDamaged is wrapped by errors about damaged or missing files.
 var ErrDamaged = errors.New("the archive is damaged")
 
-// Err returns an error if any file is known to be damaged, or to need a later release. After damage, it verifies the
-// checksums of all files, so that the error can list the points that remain restorable.
+// Err returns an error if any file is truncated, or is known to be damaged or to need a later release. After damage, it
+// verifies the checksums of all files, so that the error can list the points that remain restorable.
 func (a *Archive) Err() error {
+	a.unfold()
 	if a.denied != nil {
 		return a.denied
 	}
