@@ -38,8 +38,12 @@ func (d *doctor) ownGauge(line *regexp.Regexp) int64 {
 func (d *doctor) checkMemory() {
 	limit, err := capacity.LimitFor(d.config.MemoryLimitBytes)
 	quota := cmp.Or(d.config.QuotaBytes, server.DefaultQuotaBytes)
+	level := levelWarning
 	// The member can be in another control group than this command, as under systemd's MemoryMax.
 	if running := d.ownGauge(memoryLimitLine); running > 0 && running != limit.Bytes && d.config.MemoryLimitBytes == 0 {
+		if limit.Bytes == 0 || limit.Bytes >= capacity.Memory(quota) {
+			level = levelNotice // scripts for release 0.7 and older expect exit code 0 here
+		}
 		limit = capacity.Limit{Bytes: running, Source: "the running member's limit"}
 		quota = cmp.Or(d.config.QuotaBytes, d.ownGauge(quotaLine), quota)
 	} else if err != nil {
@@ -54,7 +58,7 @@ func (d *doctor) checkMemory() {
 		d.add(levelOK, "memory", found, "")
 		return
 	}
-	d.add(levelWarning, "memory", found,
+	d.add(level, "memory", found,
 		fmt.Sprintf("the member refuses writes once it holds %s of data: add memory, or lower --quota-backend-bytes", cli.BytesText(capacity.DataFor(limit.Bytes))))
 }
 

@@ -34,12 +34,16 @@ func TestDoctorUsesTheFormulas(t *testing.T) {
 
 func TestDoctorUsesRunningMembersMemoryLimit(t *testing.T) {
 	const small = "holdfast_memory_limit_bytes 5.36870912e+08\n"
+	tooSmall := levelNotice
+	if own, _ := capacity.ReadLimit(); own.Bytes > 0 && own.Bytes < capacity.Memory(server.DefaultQuotaBytes) {
+		tooSmall = levelWarning
+	}
 	for name, c := range map[string]struct {
 		page    metricsPage
 		setting int64
 		want    string // "": the page is ignored
 	}{
-		"own member":          {metricsPage{"n1", []byte(small)}, 0, "warning"},
+		"own member":          {metricsPage{"n1", []byte(small)}, 0, tooSmall},
 		"with a small quota":  {metricsPage{"n1", []byte(small + "etcd_server_quota_backend_bytes 1e+06\n")}, 0, "ok"},
 		"another member":      {metricsPage{"n2", []byte(small)}, 0, ""},
 		"an explicit setting": {metricsPage{"n1", []byte(small)}, 64 << 30, ""},

@@ -73,8 +73,8 @@ func TestDoctorAsksMemberForMemoryLimit(t *testing.T) {
 		cmd := exec.Command(serverBinary, "doctor", "--timeout=1s", "--", "--name="+m.Name, "--data-dir="+m.DataDir,
 			"--advertise-client-urls="+m.ClientURL, "--listen-client-urls="+m.ClientURL)
 		out, _ := cmd.CombinedOutput() // the exit code is 1
-		if !regexp.MustCompile(`(?s)warning +memory +512\S* MiB \(the running member's limit\).*member n1`).Match(out) {
-			return fmt.Errorf("no warning about the member's limit before the cluster's findings:\n%s", out)
+		if !regexp.MustCompile(`(?s)(notice|warning) +memory +512\S* MiB \(the running member's limit\).*member n1`).Match(out) {
+			return fmt.Errorf("no finding about the member's limit before the cluster's findings:\n%s", out)
 		}
 		return nil
 	})
