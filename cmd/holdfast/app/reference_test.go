@@ -43,7 +43,8 @@ overrides etcdctl's ~ETCDCTL_~ variable with the same suffix.
 
 A repeated ~--endpoints~ adds only members of the last flag's cluster, with the same cluster ID and lineage. Other endpoints are
 ignored with a warning, so a caller can override a wrapper's default. An endpoint that doesn't respond belongs to the cluster that lists
-its URL. If no single cluster lists an unreachable last endpoint, the command uses only the last flag, and fails as with that flag alone.
+its address, under any name of the host, for a member other than the responding member.
+If no single cluster lists an unreachable last endpoint, the command uses only the last flag, and fails as with that flag alone.
 One comma-separated list skips this check and its requests. ~status~, ~health~, ~doctor~, ~support~, and ~endpoint~ without ~--cluster~
 use every endpoint.
 

@@ -3,10 +3,11 @@ package conn
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
+	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -56,7 +57,7 @@ func lastCluster(found map[string]*identity, earlier, last []string) (target *id
 		if id == nil || target != nil && id.History == target.History {
 			continue
 		}
-		if slices.ContainsFunc(last, func(e string) bool { return len(advertisers(id.members(), e)) > 0 }) {
+		if slices.ContainsFunc(last, id.listsAnother) {
 			if target != nil {
 				return nil
 			}
@@ -72,9 +73,7 @@ func whyExcluded(endpoint string, id, target *identity) string {
 	case target == nil:
 		return "the last --endpoints doesn't respond, and isn't known to belong to the same cluster"
 	case id == nil:
-		// A URL that target advertises for itself, such as localhost:2379, may mean another cluster on this machine.
-		list := target.members()
-		if ids := advertisers(list, endpoint); len(ids) == 0 || slices.Contains(ids, list.Header.GetMemberId()) {
+		if !target.listsAnother(endpoint) {
 			return "that endpoint doesn't respond, and isn't known to belong to the cluster of the last --endpoints"
 		}
 	case id.History != target.History: // a missing lineage differs too: etcd and its imported copy can share a cluster ID
@@ -83,13 +82,41 @@ func whyExcluded(endpoint string, id, target *identity) string {
 	return ""
 }
 
-// advertisers returns the IDs of the members that have the endpoint as a client URL. The endpoint's scheme is optional.
-func advertisers(list *pb.MemberListResponse, endpoint string) (ids []uint64) {
-	endpoint = strings.TrimSuffix(endpoint, "/")
+// listsAnother reports whether an endpoint that doesn't respond is the client URL of another member of id's cluster. A URL
+// that the responding member advertises for itself, such as localhost:2379, may mean another cluster on this machine.
+func (id *identity) listsAnother(endpoint string) (listed bool) {
+	addresses := addressesOf(endpoint)
+	isEndpoint := func(url string) bool {
+		return slices.ContainsFunc(addressesOf(url), func(a string) bool { return slices.Contains(addresses, a) })
+	}
+	list := id.members()
 	for _, m := range list.GetMembers() {
-		if slices.ContainsFunc(m.ClientURLs, func(url string) bool { return url == endpoint || strings.HasSuffix(url, "://"+endpoint) }) {
-			ids = append(ids, m.ID)
+		if slices.ContainsFunc(m.ClientURLs, isEndpoint) {
+			if m.ID == list.Header.GetMemberId() {
+				return false
+			}
+			listed = true
 		}
 	}
-	return ids
+	return listed
+}
+
+// lookupTimeout limits the resolution of one host name.
+const lookupTimeout = time.Second
+
+// addressesOf returns an endpoint's address as written, and with each IP address of its host.
+func addressesOf(endpoint string) []string {
+	network, address := (&Diagnosis{Endpoint: strings.TrimSuffix(endpoint, "/")}).Address()
+	addresses := []string{address}
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || network != "tcp" {
+		return addresses
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	ips, _ := net.DefaultResolver.LookupHost(ctx, host) // a name without addresses is compared as written
+	for _, ip := range ips {
+		addresses = append(addresses, net.JoinHostPort(ip, port))
+	}
+	return addresses
 }

@@ -26,6 +26,7 @@ func TestEarlierEndpointsThatCount(t *testing.T) {
 		"a": member("1", "1", "a", "b", "down"), "b": member("1", "1", "b", "a", "down"),
 		"restored": member("1", "2", "restored", "down"), "etcd": member("1", "", "etcd"),
 		"other": member("2", "3", "other"), "tunnel": member("3", "4", "localhost", "localhost"),
+		"by-address": member("4", "5", "127.0.0.1:1", "127.0.0.1:2"), "by-name": member("5", "6", "localhost:1", "localhost:2"),
 	}
 	for flags, want := range map[string]string{
 		"a other restored etcd down unknown b": "a down",
@@ -34,6 +35,11 @@ func TestEarlierEndpointsThatCount(t *testing.T) {
 		"a restored down":                      "",
 		"other a unknown,b":                    "a",
 		"localhost tunnel":                     "",
+		"tunnel localhost":                     "",
+		"by-address localhost:2":               "by-address",
+		"by-address localhost:1":               "",
+		"by-address localhost:3":               "",
+		"by-name http://127.0.0.1:2/":          "by-name",
 	} {
 		all := strings.Fields(flags)
 		earlier := all[:len(all)-1]
