@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/capacity"
 )
 
 type watchFlags struct {
@@ -86,7 +87,8 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	defer s.Close()
-	queue := newOutputQueue(queueBytesMax)
+	limit, _ := capacity.ReadLimit() // after an error, the limit is the machine's memory
+	queue := newOutputQueue(queueBytesFor(limit.Bytes))
 	out.W = queue
 	return queue.relay(cmd.OutOrStdout(), func() error { return f.print(s, scope, out) })
 }

@@ -11,6 +11,15 @@ const (
 	lineOverhead  = 32 // bytes of memory for each queued line, besides its text
 )
 
+// queueBytesFor returns the size of the queue under a memory limit, which is 0 if unknown. The garbage collector doubles
+// the queue's memory, and the reader may share the limit.
+func queueBytesFor(memoryBytes int64) int {
+	if memoryBytes == 0 {
+		return queueBytesMax
+	}
+	return int(min(queueBytesMax, memoryBytes/16))
+}
+
 // outputQueue holds the lines that a slow reader has yet to take. Events that waited at the member instead would be
 // lost in a compaction. A full queue blocks Write, and drops nothing.
 type outputQueue struct {

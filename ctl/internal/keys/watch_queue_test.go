@@ -49,3 +49,11 @@ func TestFailedOutputEndsTheQueue(t *testing.T) {
 		}
 	})
 }
+
+func TestOutputQueueFitsTheMemoryLimit(t *testing.T) {
+	for limit, want := range map[int64]int{0: 256 << 20, 64 << 20: 4 << 20, 64 << 30: 256 << 20} {
+		if got := queueBytesFor(limit); got != want {
+			t.Errorf("a limit of %d bytes: a queue of %d bytes, want %d", limit, got, want)
+		}
+	}
+}
