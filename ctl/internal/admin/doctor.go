@@ -33,9 +33,10 @@ running. It reads the settings from --config-file, ETCD_* variables and the flag
 and connects with the member's certificates unless --endpoints is given. To measure fsync
 latency, it writes a small temporary file in the WAL directory.
 
-Standard error gets notices about a distant leader, a link that keeps resetting, settings that
-differ between members, and a member that is near its connection limit. At a terminal, or with
---links, it also gets the round trip and the resets of each link between members.
+At a terminal, or with --links, standard error gets the round trip and the resets of each link
+between members. It also gets notices about a distant leader, a link that keeps resetting,
+settings that differ between members, and a member that is near its connection limit. With
+2>&1, the text has those notices too.
 
 The exit code is 1 if there is a problem or a warning. A notice is advice only.`
 
@@ -66,7 +67,7 @@ func newDoctor() *cobra.Command {
 		Args: cobra.ArbitraryArgs,
 	}
 	f.bind(cmd)
-	links := cmd.Flags().Bool("links", false, "print each link's round trip and resets, even if standard error is no terminal")
+	links := cmd.Flags().Bool("links", false, "print the links and the notices about the cluster, even if standard error is no terminal")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
 		if err != nil {
@@ -77,7 +78,10 @@ func newDoctor() *cobra.Command {
 			return err
 		}
 		d := &doctor{flags: &f.ClientFlags, config: set.Config, out: out, notes: cmd.ErrOrStderr()}
-		d.showLinks = *links || cli.IsTerminal(d.notes) && !out.JSON
+		if !*links {
+			d.notes = notesWriter(out, d.notes)
+		}
+		d.showLinks = *links || cli.IsTerminal(d.notes)
 		d.examine(cmd.Context())
 		return d.finish()
 	})

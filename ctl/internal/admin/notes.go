@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"io"
+	"os"
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -9,6 +11,22 @@ import (
 
 // A note is advice that a healthy cluster can have too. Scripts read the commands' standard output and exit codes, so a
 // note changes neither: it goes to standard error, and to the console.
+
+// notesWriter returns stderr if a reader sees that stream together with the text of out. Otherwise the notes are discarded,
+// because cron mails the standard error of a successful command, and some callers take that output for a failure.
+func notesWriter(out *cli.Printer, stderr io.Writer) io.Writer {
+	if !out.JSON && (cli.IsTerminal(stderr) || os.SameFile(fileOf(stderr), fileOf(out.W))) {
+		return stderr
+	}
+	return io.Discard
+}
+
+// fileOf returns nil unless w is an open file.
+func fileOf(w io.Writer) os.FileInfo {
+	f, _ := w.(*os.File)
+	info, _ := f.Stat()
+	return info
+}
 
 // notesOf returns all notes about a cluster.
 func notesOf(rows []memberStatus) []Finding {

@@ -35,8 +35,9 @@ with "holdfast doctor".
 The links between members are listed if any is one-way, relayed or down. Such a link is a
 warning, and doesn't change the exit code either. Nor do the lines about the last change of
 leader, with its reason, and about members whose processes were paused in the last day.
-Those lines go to standard error; with -o json, they are fields of the members. A note about
-a member that is near its connection limit goes to standard error too.
+Those lines go to standard error, but only at a terminal or with 2>&1; with -o json, they are
+fields of the members. Standard error also gets a note about a member that is near its
+connection limit, in the same cases.
 
 The command needs no quorum. If no member can list the others, or login is impossible, the
 table shows only the given endpoints, so pass all of them.
@@ -68,7 +69,7 @@ func newStatus() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		view := &statusView{flags: &f, config: config, out: out, notes: cmd.ErrOrStderr(), color: cli.WantColor(out.W)}
+		view := &statusView{flags: &f, config: config, out: out, notes: notesWriter(out, cmd.ErrOrStderr()), color: cli.WantColor(out.W)}
 		if every <= 0 {
 			return view.show(cmd.Context())
 		}

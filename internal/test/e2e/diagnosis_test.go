@@ -116,7 +116,11 @@ func TestEveryChangeOfLeaderHasAReason(t *testing.T) {
 			}
 			must(0, c.WaitReady(patient(t)))(t)
 			awaitRead(t, leader)
-			table, status, _ := withEndpoints(t, "status", leader.ClientURL)
+			table, said, code := withEndpoints(t, "status", leader.ClientURL)
+			if code == 0 && said != "" {
+				t.Fatalf("cron would send mail about a healthy cluster:\n%s", said)
+			}
+			status := joinedStatus(t, leader)
 			if strings.Contains(table, "last change of leader") || strings.Contains(table, "was paused for") {
 				t.Fatalf("a script would take an event for a row:\n%s", table)
 			}
@@ -156,4 +160,12 @@ func withEndpoints(t *testing.T, line string, endpoints ...string) (stdout, stde
 	cmd.Stderr = &said
 	out, _ := cmd.Output() // the code is returned
 	return string(out), said.String(), cmd.ProcessState.ExitCode()
+}
+
+// joinedStatus returns the output of "status 2>&1".
+func joinedStatus(t *testing.T, m *proc.Member) string {
+	cmd := exec.CommandContext(patient(t), serverBinary, "status", "--timeout=1m", "--endpoints="+m.ClientURL)
+	cmd.Env = toolEnv
+	out, _ := cmd.CombinedOutput() // the text shows a failure
+	return string(out)
 }

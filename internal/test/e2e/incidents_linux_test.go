@@ -74,7 +74,7 @@ func TestConnectionLimitIsNamed(t *testing.T) {
 	awaitNotes(t, m, `n1 is near its connection limit: 17\d `+near)
 	wantReport(t, "top --interval=100ms --timeout=1m --endpoints="+peer.ClientURL, 0, `n1: 17\d `+near)
 	stdout, stderr, code := withEndpoints(t, "status --timeout=1m", m.ClientURL)
-	if code != 0 || strings.Count(stdout, "\n") != 3 || !strings.Contains(stderr, "n1 is near its connection limit") {
+	if code != 0 || strings.Count(stdout, "\n") != 3 || stderr != "" || !strings.Contains(joinedStatus(t, m), "n1 is near its connection limit") {
 		t.Errorf("status near the limit: exit code %d\n%s%s", code, stdout, stderr)
 	}
 	for _, page := range []string{"/conditions", "/metrics", "/members/connections"} {
@@ -101,8 +101,9 @@ func TestConnectionLimitIsNamed(t *testing.T) {
 		conn.Close()
 	}
 	poll.Within(t, poll.Limit, func() error {
-		if _, stderr, code := withEndpoints(t, "status", m.ClientURL); code != 0 || strings.Contains(stderr, "connection limit") {
-			return fmt.Errorf("status after the leak: exit code %d\n%s", code, stderr)
+		_, _, code := withEndpoints(t, "status", m.ClientURL)
+		if text := joinedStatus(t, m); code != 0 || strings.Contains(text, "connection limit") {
+			return fmt.Errorf("status after the leak: exit code %d\n%s", code, text)
 		}
 		return nil
 	})
@@ -143,8 +144,8 @@ func TestDoctorComparesSettings(t *testing.T) {
 	awaitNotes(t, c.Members[0], `--quota-backend-bytes differs: 1000000 at n3; 2147483648 at n1, n2\n`,
 		`--auto-compaction-retention differs: 1h0m0s at n3; off at n1, n2\n`, `--max-txn-ops differs: 128 at n1, n2; 500 at n3\n`,
 		`n1 – n3: round trip [\d.]+ ms, no resets`) // a restart is no reset
-	if _, stderr := doctorOf(t, c.Members[0]); strings.Contains(stderr, "round trip") {
-		t.Errorf("a script gets the links without --links:\n%s", stderr)
+	if _, stderr := doctorOf(t, c.Members[0]); strings.Contains(stderr, "round trip") || strings.Contains(stderr, "differs") {
+		t.Errorf("a script gets notes without --links:\n%s", stderr)
 	}
 }
 
