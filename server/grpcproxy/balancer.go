@@ -142,6 +142,7 @@ func (b *healthBalancer) follow(address string) connectedMember {
 	health := b.config.monitor.Add(address)
 	r := &readiness{conn: b.config.conn, address: address}
 	go health.Run(ctx, r.check)
+	go r.followEvictions(ctx, health)
 	return connectedMember{address: address, health: health, stop: stop}
 }
 

@@ -65,7 +65,7 @@
 // The proxy checks each connected member ([readiness]), and package steering compares the results.
 // New calls go to the members with the best rank ([healthPicker]). The calls of an evicted member
 // end as if its connection had broken ([memberCall]): watches, keep-alives and ranges continue on
-// another member, and a write fails with an unknown outcome.
+// another member. If the member is also hung or has no leader, a write fails with an unknown outcome.
 //
 // # Other services
 //

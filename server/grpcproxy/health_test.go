@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
@@ -94,6 +96,7 @@ type stubMember struct {
 	pb.UnimplementedWatchServer
 	endpoint string
 	hung     atomic.Bool
+	liveness stubLiveness
 	refusal  atomic.Pointer[error] // of checks
 	checks   atomic.Int64
 	calls    atomic.Int64 // other than checks
@@ -105,6 +108,8 @@ func startStubMember(t *testing.T) *stubMember {
 	m.refusal.Store(&rpctypes.ErrGRPCUserEmpty)
 	l := must(net.Listen("unix", path))(t)
 	s := grpc.NewServer()
+	m.liveness.member = m
+	healthpb.RegisterHealthServer(s, &m.liveness)
 	pb.RegisterKVServer(s, m)
 	pb.RegisterClusterServer(s, m)
 	pb.RegisterLeaseServer(s, m)
@@ -113,6 +118,29 @@ func startStubMember(t *testing.T) *stubMember {
 	go s.Serve(l)
 	t.Cleanup(s.Stop)
 	return m
+}
+
+// stubLiveness is a health service that describes only the process.
+type stubLiveness struct {
+	healthpb.UnimplementedHealthServer
+	member *stubMember
+	// If either is set, the process responds although the member is hung.
+	busy, leaderless atomic.Bool
+	probes           atomic.Int64
+}
+
+func (l *stubLiveness) Check(ctx context.Context, r *healthpb.HealthCheckRequest) (*healthpb.HealthCheckResponse, error) {
+	switch {
+	case r.Service != "":
+		return nil, status.Error(codes.NotFound, "unknown service")
+	case l.leaderless.Load() && metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey) != nil:
+		return nil, rpctypes.ErrGRPCNoLeader
+	case l.busy.Load() || l.leaderless.Load():
+		l.probes.Add(1)
+	default:
+		l.member.serve(ctx, &l.probes)
+	}
+	return &healthpb.HealthCheckResponse{}, ctx.Err()
 }
 
 // serve counts a call, and blocks while the member is hung.
@@ -183,17 +211,22 @@ func TestWatchOutlivesOneMembersLeader(t *testing.T) {
 // TestCallsOnHungMember: two members hang with a call in flight, and then the other member recovers.
 func TestCallsOnHungMember(t *testing.T) {
 	t.Parallel()
+	put := func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.Put(ctx, "k", "v")
+		return err
+	}
 	for name, c := range map[string]struct {
 		call     func(context.Context, *clientv3.Client) error
 		want     codes.Code
 		repeated int64
 		early    bool // the call moves before the eviction
 		waits    bool // the call stays until the member recovers
+		// The member's process responds, with or without a leader.
+		busy, leaderless bool
 	}{
-		"write": {want: codes.Unavailable, call: func(ctx context.Context, c *clientv3.Client) error {
-			_, err := c.Put(ctx, "k", "v")
-			return err
-		}},
+		"write":                  {want: codes.Unavailable, call: put},
+		"write without a leader": {want: codes.Unavailable, leaderless: true, call: put},
+		"write at a busy member": {waits: true, busy: true, call: put},
 		"long transaction": {waits: true, call: func(ctx context.Context, c *clientv3.Client) error {
 			_, err := c.Txn(ctx).Then(clientv3.OpPut("k", "v")).Commit()
 			return err
@@ -225,8 +258,14 @@ func TestCallsOnHungMember(t *testing.T) {
 			if other.calls.Load() > 0 {
 				sick, other = other, sick
 			}
+			sick.liveness.busy.Store(c.busy)
+			sick.liveness.leaderless.Store(c.leaderless)
+			checksBefore := sick.checks.Load() + 1 // the check that hangs may be yet to begin
 			other.hung.Store(false)
 			evicted := func() bool { return strings.Contains(log.String(), "is unhealthy") }
+			if c.busy { // each check lasts half of abandonAfter
+				poll.Until(t, "four more checks", func() bool { return sick.checks.Load() >= checksBefore+4 })
+			}
 			if c.waits {
 				poll.Until(t, "the eviction", evicted)
 				sick.hung.Store(false)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -19,9 +18,6 @@ import (
 // errEvicted ends a call on an unhealthy member. It has the code of a broken connection, so the proxy and its clients
 // repeat the same calls as after a member's crash.
 var errEvicted = status.Error(codes.Unavailable, "holdfast: the proxy left an unhealthy member; a write may still take effect")
-
-// longWriteGrace lets a write outlast the members' default request timeout, after which a live member responds.
-const longWriteGrace = 7 * time.Second
 
 // memberCall is a call to a member, which ends if the member is evicted. The picker finds the call in its context.
 type memberCall struct {
@@ -53,12 +49,7 @@ func (c *memberCall) bind(m *steering.Member, method string) (release func() boo
 		return context.AfterFunc(m.Evicted(), end) // these calls continue at another member
 	}
 	// The other calls would fail, although the member may only be busy with a long command.
-	endUnlessReady := func() {
-		if !m.Ready() {
-			end()
-		}
-	}
-	return context.AfterFunc(m.Evicted(), func() { time.AfterFunc(longWriteGrace, endUnlessReady) })
+	return context.AfterFunc(m.Abandoned(), end)
 }
 
 // explain replaces the error of a call that bind has ended.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -14,6 +15,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/server/internal/steering"
+)
+
+const (
+	// abandonAfter lets a write outlast the members' default request timeout, after which a live member responds.
+	abandonAfter = 7 * time.Second
+	leaderPause  = 500 * time.Millisecond
 )
 
 var errNotReady = errors.New("the member is not ready: see its /readyz for the reason")
@@ -61,4 +68,37 @@ func (r *readiness) read(ctx context.Context) error {
 		return nil
 	}
 	return err
+}
+
+// followEvictions abandons an evicted member that is hung or has no leader. Any other member completes or refuses its
+// calls by itself, however long it is busy. followEvictions returns when ctx ends.
+func (r *readiness) followEvictions(ctx context.Context, m *steering.Member) {
+	for {
+		select {
+		case <-m.Evicted().Done():
+		case <-ctx.Done():
+			return
+		}
+		if !r.awaitLeader(ctx) && ctx.Err() == nil {
+			m.Abandon()
+		}
+	}
+}
+
+// awaitLeader reports whether the member shows that it has a leader within abandonAfter. The request is a liveness
+// probe, which waits for no command.
+func (r *readiness) awaitLeader(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, addressKey{}, r.address), abandonAfter)
+	defer cancel()
+	for {
+		_, err := healthpb.NewHealthClient(r.conn).Check(clientv3.WithRequireLeader(ctx), &healthpb.HealthCheckRequest{})
+		if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded {
+			return true
+		}
+		select {
+		case <-time.After(leaderPause):
+		case <-ctx.Done():
+			return false
+		}
+	}
 }

@@ -59,14 +59,15 @@ type Member struct {
 	rank     atomic.Int32
 
 	// The monitor's mutex guards the other fields.
-	evicted, late signal
-	checking      bool
-	failingSince  time.Time // start of the first of the consecutive failed checks; zero if there is none
-	readySince    time.Time // end of the first of the consecutive prompt passes; zero if there is none
-	readyAt       time.Time // start of the last prompt pass
-	sick          bool      // evicted, and not yet Healthy again
-	evictedAt     time.Time
-	hold          time.Duration
+	evicted, late, abandoned signal
+
+	checking     bool
+	failingSince time.Time // start of the first of the consecutive failed checks; zero if there is none
+	readySince   time.Time // end of the first of the consecutive prompt passes; zero if there is none
+	readyAt      time.Time // start of the last prompt pass
+	sick         bool      // evicted, and not yet Healthy again
+	evictedAt    time.Time
+	hold         time.Duration
 }
 
 // Add adds a Healthy member. The caller must call Run.
@@ -106,6 +107,20 @@ func (m *Member) Late() context.Context {
 	m.monitor.mu.Lock()
 	defer m.monitor.mu.Unlock()
 	return m.late.next()
+}
+
+// Abandoned returns a context that ends at the next call of Abandon. It suits calls that can't move to another member.
+func (m *Member) Abandoned() context.Context {
+	m.monitor.mu.Lock()
+	defer m.monitor.mu.Unlock()
+	return m.abandoned.next()
+}
+
+// Abandon records that an evicted member is not expected to complete its calls.
+func (m *Member) Abandon() {
+	m.monitor.mu.Lock()
+	defer m.monitor.mu.Unlock()
+	m.abandoned.fire()
 }
 
 // Ready reports whether the member has just passed a check promptly.
