@@ -11,7 +11,7 @@ var lifeMutants = []mutant{
 	}},
 	{id: "73c", name: "the record of peers' boot counts is not persisted", edits: []edit{
 		{"wal/disk_state.go", "Tail: r.Tail, Peers: r.Peers,", "Tail: r.Tail,"},
-	}},
+	}, faults: "old-disk,kill"},
 	{id: "73d", name: "a peer that restarts with fewer entries than it acknowledged is accepted", edits: []edit{
 		{"raft/rollback.go", "l.Term < p.Term || l.Term == p.Term && l.Last < p.Match", "false && l.Term < p.Term"},
 	}},
