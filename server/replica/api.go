@@ -174,8 +174,8 @@ type Config struct {
 	// rewrites the versions that remain in old, sparse chunks.
 	HistoryChunkBytes int
 	// ShareBuffers lets frames and the MVCC history refer to an entry of at least HistoryChunkBytes, instead of copying
-	// the entry. The driver must then send [OutFrame.Rest], and give each received frame its own allocation on the heap,
-	// which the driver never modifies or reuses.
+	// the entry. Frames also refer to entries of 16 KiB or more. The driver must then send [OutFrame.Rest], and give each
+	// received frame its own allocation on the heap, which the driver never modifies or reuses.
 	ShareBuffers bool
 	// WatchStepEvents and CompactStepKeys bound the background work that the apply actor does before it
 	// checks its queue again: the events read for lagging watchers, and the keys visited by compaction.

@@ -76,7 +76,7 @@ func (c *Core) send(messages []raft.Message, out *Output) {
 	for i := range messages {
 		m := &messages[i]
 		f := OutFrame{To: m.To, Answers: m.Type.Answers()}
-		if n := len(m.Entries); n > 0 && c.cfg.shares(m.Entries[n-1].Data) {
+		if n := len(m.Entries); n > 0 && c.cfg.frameShares(m.Entries[n-1].Data) {
 			f.Frame, f.Rest = transport.MessageFrameParts(m)
 		} else {
 			f.Frame = messageFrame(m)

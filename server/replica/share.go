@@ -19,6 +19,16 @@ func (s *soleEntries) slot(index raft.Index) *weak.Pointer[byte] { return &s[ind
 // shares reports whether an entry's data should be passed on without a copy.
 func (c *Config) shares(data []byte) bool { return len(data) >= c.HistoryChunkBytes && c.ShareBuffers }
 
+// frameShareBytes is the least size of an entry to which a frame refers. The driver writes a smaller frame directly to the
+// socket, which needs the frame in one piece.
+const frameShareBytes = 16 << 10
+
+// frameShares reports whether a frame should refer to its last entry's data. A leader otherwise copies each batch of writes
+// once for each follower. A frame lives only until it is sent, so its limit is lower than the history's.
+func (c *Config) frameShares(data []byte) bool {
+	return c.shares(data) || len(data) >= frameShareBytes && c.ShareBuffers
+}
+
 // spareBytesMax is the unused capacity that a shared entry may have.
 const spareBytesMax = 1 << 10
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
@@ -67,6 +68,26 @@ func TestLargeValuesAreSharedOnRequest(t *testing.T) {
 			}
 		}
 		s.checkEqual()
+	}
+}
+
+func TestFramesReferToBatches(t *testing.T) {
+	for _, c := range []struct {
+		bytes       int
+		share, want bool
+	}{{16 << 10, true, true}, {16<<10 - 1, true, false}, {16 << 10, false, false}} {
+		core := Core{cfg: Config{ShareBuffers: c.share, HistoryChunkBytes: 256 << 10}}
+		data := bytes.Repeat([]byte("d"), c.bytes)
+		m := raft.Message{Type: raft.AppendEntries, From: 1, To: 2, Term: 1, Entries: []raft.Entry{{Index: 1, Term: 1, Data: data}}}
+		var out Output
+		core.send([]raft.Message{m}, &out)
+		f := out.Frames[0]
+		if shared := len(f.Rest) > 0 && &f.Rest[0][0] == &data[0]; shared != c.want {
+			t.Errorf("%+v: shared is %t", c, shared)
+		}
+		if !bytes.Equal(append(f.Frame, slices.Concat(f.Rest...)...), messageFrame(&m)) {
+			t.Errorf("%+v: the parts differ from the whole frame", c)
+		}
 	}
 }
 
