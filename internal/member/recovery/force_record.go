@@ -105,6 +105,7 @@ func (s *starter) listedAsOwner() (listed bool) {
 //
 // recordForce runs after the member is opened and before the member sends a message. After a crash before this point,
 // the next start applies the flag again, which is harmless because the member is already the only voter.
+// A member without data also records a failover ID before it is opened.
 func (s *starter) recordForce() error {
 	s.logIgnoredForce()
 	r, changed := s.lastForce, false

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strconv"
 	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
 // No peer responds, so the start can rely only on the record and on the disk, which lists n1 at http://n1.
@@ -84,6 +86,30 @@ func TestFailoverIDForcesOnce(t *testing.T) {
 		}
 		if err := started.Replica.Close(); err != nil || started.Forced != step.forced {
 			t.Fatalf("start %d: forced: %t, error %v", i, started.Forced, err)
+		}
+	}
+}
+
+// A member without data records a leftover ID, and is killed at any point of that start. The ID must not force later.
+func TestInterruptedFirstStartForcesNothing(t *testing.T) {
+	set := Settings{Name: "n1", URLs: []string{"http://n1"}, FailoverID: "a"}
+	for n := 1; ; n++ {
+		fs := disk.NewMem()
+		fs.SetInjector(disk.FailOn(disk.OpSyncDir, "", n, disk.Times, disk.ErrIO))
+		first, err := Start(newRepairHost(t, nil), set, repairConfig(fs, 1))
+		if err == nil {
+			if err := first.Replica.Close(); err != nil || n == 1 {
+				t.Fatalf("%d starts were interrupted; error %v", n-1, err)
+			}
+			return
+		}
+		fs = fs.Crash(nil, disk.CrashOptions{DropAll: true})
+		second, err := Start(newRepairHost(t, nil), set, repairConfig(fs, 1))
+		if err != nil {
+			t.Fatalf("sync %d fails: %v", n, err)
+		}
+		if err := second.Replica.Close(); err != nil || second.Forced {
+			t.Errorf("sync %d fails: forced: %t, error %v", n, second.Forced, err)
 		}
 	}
 }
