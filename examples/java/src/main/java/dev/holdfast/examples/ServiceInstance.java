@@ -23,6 +23,7 @@ public final class ServiceInstance {
   private final ByteSequence address;
   private volatile long lease;
   private volatile CloseableClient keeper;
+  private volatile boolean leaving;
 
   private ServiceInstance(Client client, String service, String address) {
     this.client = client;
@@ -37,7 +38,7 @@ public final class ServiceInstance {
     Client client = Connect.client(args);
     ServiceInstance instance = new ServiceInstance(client, service, address);
     Runtime.getRuntime().addShutdownHook(new Thread(instance::leave));
-    while (true) {
+    while (!instance.leaving) {
       CountDownLatch lost = instance.enter();
       System.out.println("Registered " + address + " as " + service);
       lost.await();
@@ -62,8 +63,11 @@ public final class ServiceInstance {
 
   /** Removes the registration. */
   private void leave() {
+    leaving = true;
     try {
-      keeper.close();
+      if (keeper != null) { // a stop can come between the put and the first renewal
+        keeper.close();
+      }
       Connect.await(client.getLeaseClient().revoke(lease));
       System.out.println("Signed off");
     } catch (Exception e) {
