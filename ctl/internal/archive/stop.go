@@ -33,13 +33,16 @@ func (f *Follower) limitStop(streams context.Context, cancel func()) {
 	cancel()
 }
 
-// limitSilence calls cancel unless a response arrives within silenceLimit. It returns early if stream is canceled.
+// limitSilence calls cancel once no response has arrived for silenceLimit. It returns early if stream is canceled.
 func (f *Follower) limitSilence(stream context.Context, cancel func()) {
-	before := f.followed.Load()
-	sleep(stream, silenceLimit)
-	if f.followed.Load() == before {
-		cancel()
+	seen, since := f.followed.Load(), time.Now()
+	for stream.Err() == nil && time.Since(since) < silenceLimit {
+		sleep(stream, pollEvery)
+		if followed := f.followed.Load(); followed != seen {
+			seen, since = followed, time.Now()
+		}
 	}
+	cancel()
 }
 
 // drain stores a member's responses until the archive has every write that was acknowledged before the call.

@@ -129,17 +129,33 @@ func (m otherMember) Next(_ context.Context, q feed.Request) (feed.Response, err
 	return m.respond(q), nil
 }
 
+// lateHang is a member that hangs after its first response to a stopping follower.
+type lateHang struct{ *stopStory }
+
+func (m lateHang) Next(ctx context.Context, q feed.Request) (feed.Response, error) {
+	m.delay = time.Hour
+	if m.requests == 0 {
+		m.delay = time.Second
+	}
+	return m.stopStory.Next(ctx, q)
+}
+
 func TestStopLeavesAHungMember(t *testing.T) {
-	withVirtualTime(t, func(g *rig) {
-		f := must(NewFollower(g.options))
-		defer f.Close()
-		ctx, stop := context.WithCancel(g.Context())
-		defer stop()
-		hung := &stopStory{delay: time.Hour, rig: g, stop: stop}
-		sources := map[string]feed.Source{"hung": hung, "healthy": otherMember{hung}}
-		g.ok(f.Run(ctx, []string{"hung", "healthy"}, func(_ context.Context, endpoint string) (feed.Source, error) {
-			return sources[endpoint], nil
-		}))
-		g.restores(g.open(), Target{}, g.cluster, 11)
-	})
+	for _, late := range []bool{false, true} {
+		withVirtualTime(t, func(g *rig) {
+			f := must(NewFollower(g.options))
+			defer f.Close()
+			ctx, stop := context.WithCancel(g.Context())
+			defer stop()
+			hung := &stopStory{delay: time.Hour, rig: g, stop: stop}
+			sources := map[string]feed.Source{"hung": hung, "healthy": otherMember{hung}}
+			if late {
+				sources["hung"] = lateHang{hung}
+			}
+			g.ok(f.Run(ctx, []string{"hung", "healthy"}, func(_ context.Context, endpoint string) (feed.Source, error) {
+				return sources[endpoint], nil
+			}))
+			g.restores(g.open(), Target{}, g.cluster, 11)
+		})
+	}
 }
