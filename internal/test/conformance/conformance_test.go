@@ -46,7 +46,7 @@ func TestLeafCasesAreRead(t *testing.T) {
 }
 
 func TestOnlyKnownDifferencesMayFail(t *testing.T) {
-	known, err := readKnown("# comment\n\nTestB.* # because\n")
+	known, err := readKnown("# comment\n\nTestB.* # because\nTestRace # sometimes: timing\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,6 +59,9 @@ func TestOnlyKnownDifferencesMayFail(t *testing.T) {
 	}
 	if r := judge([]outcome{{name: "TestB", verdict: passed}}, known, true); r.err() == nil {
 		t.Error("a known difference that passes goes unnoticed")
+	}
+	if r := judge([]outcome{{name: "TestRace", verdict: passed}, {name: "TestRace", verdict: failed}}, known, true); r.err() != nil {
+		t.Errorf("a difference that only sometimes shows: %v", r.err())
 	}
 	if r := judge([]outcome{{name: "TestA", verdict: failed}}, known, true); r.err() == nil {
 		t.Error("an unknown failure goes unnoticed")

@@ -22,7 +22,8 @@
 //     retried once, and the report says so. The suite uses fixed ports (20000 and up), so tests run one at a time, and
 //     two runs of this command must not overlap.
 //  3. Report how many leaf cases passed, failed and were skipped. A failing case that is listed in known_SUITE.txt is a
-//     known difference. The command fails if any other case fails, or if a known difference passes.
+//     known difference. The command fails if any other case fails, or if a known difference passes,
+//     unless its reason begins with "sometimes: ".
 //
 // The suite itself skips the cases that need the previous etcd release (etcd-last-release), failpoints (gofail) or
 // build tags in the binary.

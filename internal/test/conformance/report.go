@@ -32,6 +32,9 @@ type difference struct {
 	cases   int
 }
 
+// sometimes begins the reason of a difference whose cases may pass.
+const sometimes = "sometimes: "
+
 // readKnown reads a file of known differences.
 func readKnown(text string) (out []*difference, err error) {
 	for number, line := range strings.Split(text, "\n") {
@@ -80,7 +83,7 @@ func judge(cases []outcome, known []*difference, explain bool) *result {
 			r.unexplained = append(r.unexplained, c)
 		default:
 			r.passed++
-			if d != nil {
+			if d != nil && !strings.HasPrefix(d.reason, sometimes) {
 				r.nowPassing = append(r.nowPassing, c)
 			}
 		}
