@@ -1,5 +1,7 @@
 package sim
 
+import "github.com/holdfast-db/holdfast/wal"
+
 // These faults need several steps in the right order, which independent faults almost never give.
 
 // compoundDamage damages several files of a stopped member. After a long outage, the peers have compacted the damaged
@@ -19,12 +21,19 @@ func (f *faultPlanner) compoundDamage() bool {
 			}
 		})
 	}
+	segments := n.segmentCount()
 	damage := func(file string, classes ...string) {
 		a := Action{Verb: pick(f.d, "rot", "rot", "rot", "lose", "shorten"), Who: who, Word: file, Count: f.d.Int64N(1000)}
 		if a.Verb == "rot" {
 			a.Word, a.How = pick(f.d, classes...), pick(f.d, "bit", "zeros", "garbage", "block")
 		}
-		f.w.perform(a)
+		// Snapshots without any WAL look like an unmounted WAL volume, so the member would wait for an operator.
+		if a.Verb == "lose" && file == "super" && segments == 0 && n.newestSnapshot() != "" {
+			return
+		}
+		if f.w.perform(a) && a.Verb == "lose" && file == "segment" {
+			segments--
+		}
 	}
 	if f.d.Percent(60) {
 		damage("segment", "header", "table", "payload", "payload", "trailer", "open", "segment")
@@ -39,6 +48,17 @@ func (f *faultPlanner) compoundDamage() bool {
 		damage("super", "super")
 	}
 	return true
+}
+
+// segmentCount returns the number of segments that the member's WAL uses.
+func (n *Node) segmentCount() (count int) {
+	rows, _ := wal.List(n.fs.Clone(), dataDir) // reading a copy triggers no faults
+	for _, r := range rows {
+		if r.Role == "segment" {
+			count++
+		}
+	}
+	return count
 }
 
 // bareQuorum keeps a follower down while the log advances. Shortly before the follower returns, other followers fail
