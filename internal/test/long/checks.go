@@ -65,10 +65,8 @@ var checks = []check{
 		name: "durations", subject: "how a member stops, expires leases or handles a full disk",
 		command: "go test -p 1 -run '^$' -bench 'Stop|LeaseExpiry|FullDisk' -benchtime 8x ./server ./internal/test/{e2e,diskfaults}",
 	},
-	{
-		name: "sim", subject: engine, writes: []string{"sim/README.md"},
-		command: figure + "sim; bin/holdfast sim --seeds 1..5000 --faults sites",
-	},
+	{name: "sim", subject: engine, command: figure + "sim", writes: []string{"sim/README.md"}},
+	{name: "sim-sites", subject: engine, command: "make build; bin/holdfast sim --seeds 1..5000 --faults sites"},
 	{
 		name: "sim-operators", subject: engine, writes: []string{"sim/operator/README.md"},
 		command: figure + "operators; bin/holdfast sim operators --seeds 1..5000",
