@@ -66,7 +66,7 @@ var checks = []check{
 		command: "go test -p 1 -run '^$' -bench 'Stop|LeaseExpiry|FullDisk' -benchtime 8x ./server ./internal/test/{e2e,diskfaults}",
 	},
 	{name: "sim", subject: engine, command: figure + "sim", writes: []string{"sim/README.md"}},
-	{name: "sim-sites", subject: engine, command: "make build; bin/holdfast sim --seeds 1..5000 --faults sites"},
+	{name: "sim-sites", subject: engine, command: "make build && bin/holdfast sim --seeds 1..5000 --faults sites"},
 	{
 		name: "sim-operators", subject: engine, writes: []string{"sim/operator/README.md"},
 		command: figure + "operators; bin/holdfast sim operators --seeds 1..5000",
@@ -106,7 +106,7 @@ var checks = []check{
 	{name: "deploy-check", subject: deploy, command: "make deploy-check PACKAGING_ARGS='-skip TestInstallation'", needs: []need{linux}},
 	{
 		name: "installation", subject: deploy,
-		command: "make package PLATFORMS=linux/$(go env GOARCH); go test -C internal/packaging -count=1 -v -run TestInstallation . -packages ../../bin/packages",
+		command: "make package PLATFORMS=linux/$(go env GOARCH) && go test -C internal/packaging -count=1 -v -run TestInstallation . -packages ../../bin/packages",
 		needs:   []need{linux, root, cgroup, program("systemctl"), program("dpkg"), program("nsenter")},
 	},
 	{name: "race", subject: "goroutines"},
