@@ -44,7 +44,8 @@ count() {
 	done
 }
 
-turn=0
+turn=0 keeper=
+trap '[ -z "$keeper" ] || kill "$keeper" 2>/dev/null || true' EXIT # after an error, nobody must renew the lease
 while [ "$turn" -lt "$turns" ]; do
 	lease=$(post lease/grant "{\"TTL\":\"$TTL\"}" | jq -r .ID)
 	# Waiting for the lock may take longer than one request may. post then repeats the request, which keeps its place in
@@ -52,7 +53,8 @@ while [ "$turn" -lt "$turns" ]; do
 	while sleep 1; do post lease/keepalive "{\"ID\":\"$lease\"}" >/dev/null; done &
 	keeper=$!
 	key=$(post lock/lock "{\"name\":\"$(b64 locks/curl)\",\"lease\":\"$lease\"}" | jq -r .key) || key=
-	token=$(get "$key" | jq -r .create_revision)
+	token= # stays empty if the lease has expired during the wait
+	[ -z "$key" ] || token=$(get "$key" | jq -r .create_revision)
 	if [ "$STALL" != 0 ]; then # a suspended process doesn't renew its lease
 		kill "$keeper"
 		sleep "$STALL"
@@ -65,5 +67,6 @@ while [ "$turn" -lt "$turns" ]; do
 		echo "$name lost its turn: the lock is no longer its own"
 	fi
 	{ kill "$keeper" && wait "$keeper"; } 2>/dev/null || true
+	keeper=
 	post lease/revoke "{\"ID\":\"$lease\"}" >/dev/null || true
 done

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
@@ -182,5 +184,34 @@ func TestPausedLockHolderCannotWrite(t *testing.T) {
 				t.Errorf("the sleeper said:\n%s", out)
 			}
 		})
+	}
+}
+
+// A waiter whose lease ends must take a new lease, and wait again.
+func TestCurlLockOutlivesItsLease(t *testing.T) {
+	need(t, "curl")
+	t.Parallel()
+	c := start(t)
+	if _, err := c.Put(patient(t), "locks/curl/holder", ""); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(filepath.Join(root, "examples", "curl", "lock.sh"), "waiter", "1")
+	cmd.Env = append(os.Environ(), "ENDPOINTS="+strings.Join(c.Cluster.Endpoints(), ","), "TTL=600")
+	waiter := launch(t, cmd)
+	var lease int64
+	poll.Until(t, "the waiter's key", func() bool {
+		for _, kv := range c.get(t, "locks/curl/").Kvs {
+			lease = max(lease, kv.Lease)
+		}
+		return lease != 0
+	})
+	if _, err := c.Revoke(patient(t), clientv3.LeaseID(lease)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Delete(patient(t), "locks/curl/holder"); err != nil {
+		t.Fatal(err)
+	}
+	if out := waiter.succeed(); !strings.Contains(out, "waiter counted 1") {
+		t.Errorf("the waiter said:\n%s", out)
 	}
 }
