@@ -122,7 +122,10 @@ func (s *session) follow(st step) {
 // varying matches IDs, numbers and roles.
 var varying = regexp.MustCompile(`\b([0-9a-f]{10,16}|\d+|leader|follower)\b`)
 
-// resembles compares output with the page's, except for varying words, alignment and the order of lines.
+// pauseNote matches the note that status adds on a busy machine.
+var pauseNote = regexp.MustCompile(`\n+\S+ was paused for .*`)
+
+// resembles compares output with the page's, except for varying words, notes of pauses, alignment and the order of lines.
 // A first line "…" on the page stands for any lines.
 func resembles(got, shown string) bool {
 	lines := func(text string) (all []string) {
@@ -132,7 +135,7 @@ func resembles(got, shown string) bool {
 		return all
 	}
 	shown, abridged := strings.CutPrefix(shown, "…\n")
-	have, want := lines(got), lines(shown)
+	have, want := lines(pauseNote.ReplaceAllString(got, "")), lines(shown)
 	if abridged {
 		have = have[max(0, len(have)-len(want)):]
 	}
@@ -154,6 +157,9 @@ func TestDriftIsNoticed(t *testing.T) {
 	} {
 		if resembles(got, shown) != want {
 			t.Errorf("%q: want a match: %t", shown, want)
+		}
+		if resembles(got+"\nn1 was paused for 0.2s, 1m3s ago\n", shown) != want {
+			t.Errorf("%q after a pause: want a match: %t", shown, want)
 		}
 	}
 }
