@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -84,21 +85,33 @@ func whyExcluded(endpoint string, id, target *identity) string {
 
 // listsAnother reports whether an endpoint that doesn't respond is the client URL of another member of id's cluster. A URL
 // that the responding member advertises for itself, such as localhost:2379, may mean another cluster on this machine.
-func (id *identity) listsAnother(endpoint string) (listed bool) {
-	addresses := addressesOf(endpoint)
-	isEndpoint := func(url string) bool {
-		return slices.ContainsFunc(addressesOf(url), func(a string) bool { return slices.Contains(addresses, a) })
-	}
+func (id *identity) listsAnother(endpoint string) bool {
 	list := id.members()
+	ids := advertisers(list, endpoint, asWritten)
+	if len(ids) == 0 { // only now, because a name that all members share resolves to each member's address
+		ids = advertisers(list, endpoint, addressesOf)
+	}
+	return len(ids) > 0 && !slices.Contains(ids, list.Header.GetMemberId())
+}
+
+// advertisers returns the IDs of the members that have a client URL with an address of the endpoint.
+func advertisers(list *pb.MemberListResponse, endpoint string, addresses func(string) []string) (ids []uint64) {
+	wanted := addresses(endpoint)
+	isEndpoint := func(url string) bool {
+		return slices.ContainsFunc(addresses(url), func(a string) bool { return slices.Contains(wanted, a) })
+	}
 	for _, m := range list.GetMembers() {
 		if slices.ContainsFunc(m.ClientURLs, isEndpoint) {
-			if m.ID == list.Header.GetMemberId() {
-				return false
-			}
-			listed = true
+			ids = append(ids, m.ID)
 		}
 	}
-	return listed
+	return ids
+}
+
+// asWritten returns an endpoint's address without resolving its host.
+func asWritten(endpoint string) []string {
+	_, address := (&Diagnosis{Endpoint: strings.TrimSuffix(endpoint, "/")}).Address()
+	return []string{address}
 }
 
 // lookupTimeout limits the resolution of one host name.

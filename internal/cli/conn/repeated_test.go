@@ -27,6 +27,7 @@ func TestEarlierEndpointsThatCount(t *testing.T) {
 		"restored": member("1", "2", "restored", "down"), "etcd": member("1", "", "etcd"),
 		"other": member("2", "3", "other"), "tunnel": member("3", "4", "localhost", "localhost"),
 		"by-address": member("4", "5", "127.0.0.1:1", "127.0.0.1:2"), "by-name": member("5", "6", "localhost:1", "localhost:2"),
+		"shared-name": member("6", "7", "localhost:2", "127.0.0.1:2"), // the name resolves to another member too
 	}
 	for flags, want := range map[string]string{
 		"a other restored etcd down unknown b": "a down",
@@ -40,6 +41,7 @@ func TestEarlierEndpointsThatCount(t *testing.T) {
 		"by-address localhost:1":               "",
 		"by-address localhost:3":               "",
 		"by-name http://127.0.0.1:2/":          "by-name",
+		"shared-name 127.0.0.1:2":              "shared-name",
 	} {
 		all := strings.Fields(flags)
 		earlier := all[:len(all)-1]
