@@ -114,6 +114,22 @@ func TestInterruptedFirstStartForcesNothing(t *testing.T) {
 	}
 }
 
+// A wiped member gets a WAL during its rejoin, so the member must record a leftover ID before it rejoins.
+func TestWipedMemberRecordsFailoverIDBeforeRejoin(t *testing.T) {
+	set := Settings{Name: "n1", URLs: []string{"http://n1"}, Others: []string{"http://n2"}, FailoverID: "a"}
+	fs := disk.NewMem()
+	s := newStarter(newRepairHost(t, nil), set, repairConfig(fs, 1))
+	if err := errors.Join(fs.MkdirAll(s.cfg.Dir), SaveNote(fs, s.readmissionPath(), readmission{})); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Start(s.host, set, s.cfg); !errors.Is(err, errStillWaiting) {
+		t.Fatalf("got %v, want a wait for the peers", err)
+	}
+	if record, err := loadForceRecord(fs, s.cfg.Dir); err != nil || len(record.FailoverIDs) != 1 {
+		t.Errorf("recorded IDs: %q, error %v", record.FailoverIDs, err)
+	}
+}
+
 func TestFailoverIDsAreBounded(t *testing.T) {
 	fs := committed(foundedLog(7)).store(t, 1)
 	s := starter{host: newRepairHost(t, nil), fs: fs, cfg: repairConfig(fs, 1)}

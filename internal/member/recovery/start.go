@@ -102,14 +102,17 @@ func (s *starter) recover() error {
 	err := s.identify()
 	s.leftoverForce = s.set.Force && s.forceIsLeftover()
 	asked := s.set.Force && !s.leftoverForce || s.isNewFailover()
+	wiped := errors.Is(err, errBootstrapped)
 	switch {
-	case err != nil || !asked:
-	case s.result.HadData || s.result.Rejoined:
+	case err != nil && !wiped || !asked:
+	case !wiped && (s.result.HadData || s.result.Rejoined):
 		if err := s.force(); err != nil {
 			return fmt.Errorf("%s: %w", s.forcingFlag(), err)
 		}
 	case s.isNewFailover(): // before the WAL exists, because a start that finds a WAL without the record would force
-		err = s.retryWhileDiskFull(s.recordForce)
+		if err := s.retryWhileDiskFull(s.recordForce); err != nil {
+			return err
+		}
 	}
 	if err == nil && s.peersReverted && !s.result.Forced {
 		err = s.awaitResume()
