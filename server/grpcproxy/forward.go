@@ -6,8 +6,10 @@ import (
 	"io"
 	"strings"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 )
@@ -36,6 +38,9 @@ func (f *forwarder) handle(_ any, ss grpc.ServerStream) error {
 		return err
 	}
 	go passRequests(ss, cs, cancel)
+	if method == pb.Maintenance_Status_FullMethodName {
+		passLineage(cs, ss)
+	}
 	err = passAnswers(cs, ss)
 	if strings.HasPrefix(method, forwarded[0]) {
 		f.cache.clear(0) // permissions may have changed
@@ -68,6 +73,17 @@ func passRequests(from grpc.ServerStream, to grpc.ClientStream, cancel func()) {
 		if to.SendMsg(m) != nil {
 			return
 		}
+	}
+}
+
+// lineageHeader is api.LineageHeader, by which a client recognizes that a proxy and a member serve the same cluster.
+const lineageHeader = "holdfast-lineage"
+
+// passLineage waits for the member's headers. If the call fails, passAnswers gets the error.
+func passLineage(from grpc.ClientStream, to grpc.ServerStream) {
+	header, _ := from.Header()
+	for _, lineage := range header.Get(lineageHeader) {
+		_ = to.SetHeader(metadata.Pairs(lineageHeader, lineage))
 	}
 }
 

@@ -15,17 +15,33 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
+
+func TestStatusCarriesTheLineage(t *testing.T) {
+	_, through, direct := startBehindProxy(t)
+	lineage := func(c *clientv3.Client) uint64 {
+		var header metadata.MD
+		must(pb.NewMaintenanceClient(c.ActiveConnection()).Status(testContext(t), &pb.StatusRequest{}, grpc.Header(&header)))(t)
+		return api.LineageOf(header)
+	}
+	poll.Until(t, "the member's lineage", func() bool { return lineage(direct) != 0 })
+	if got, want := lineage(through), lineage(direct); got != want {
+		t.Errorf("got lineage %x, want %x", got, want)
+	}
+}
 
 // TestAdminCallsAreForwarded: maintenance, members and health work as without a proxy.
 func TestAdminCallsAreForwarded(t *testing.T) {
