@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -87,7 +88,8 @@ func (f *followFlags) run(cmd *cobra.Command, client *conn.Flags, dir string, ou
 		defer server.Close()
 		go server.Serve(listener)
 	}
-	return followExit(follower.Run(ctx, config.Endpoints, feedDialer(client, config)))
+	endpoints := slices.Concat(config.Endpoints, client.Undecided())
+	return followExit(follower.Run(ctx, endpoints, feedDialer(client, config)))
 }
 
 func followExit(err error) error {

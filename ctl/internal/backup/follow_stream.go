@@ -34,6 +34,9 @@ type feedStream struct {
 // feedDialer opens streams. Each stream has its own session, and so the latest TLS files.
 func feedDialer(f *conn.Flags, config clientv3.Config) archive.Dial {
 	return func(ctx context.Context, endpoint string) (_ feed.Source, err error) {
+		if err := f.Recheck(ctx, config, endpoint); err != nil {
+			return nil, err
+		}
 		config.Endpoints = []string{endpoint}
 		s := &feedStream{timeout: f.Timeout}
 		if s.session, err = f.OpenWith(ctx, config); err != nil {

@@ -35,6 +35,7 @@ type Flags struct {
 	Misread              error       // a variable that can't be read
 	given                *pflag.Flag // --endpoints
 	earlier              int         // how many of the Members precede the last --endpoints, until Config has checked them
+	repeated             repetition  // set by that check
 	stderr               func() io.Writer
 
 	sendBytesMax, recvBytesMax int // 0: the client's defaults

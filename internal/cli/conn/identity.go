@@ -22,7 +22,7 @@ const stragglerWait = 250 * time.Millisecond
 // identity is an endpoint's statement about its cluster.
 type identity struct {
 	History
-	members func() *pb.MemberListResponse // nil after a failure; requested on demand, because the list can need a login
+	members func() (*pb.MemberListResponse, error) // requested on demand, because the list can need a login
 }
 
 // identifyAll returns the identity of each endpoint that responds in time.
@@ -48,7 +48,7 @@ func (f *Flags) identifyAll(ctx context.Context, config clientv3.Config, earlier
 			time.AfterFunc(waitForOthers, cancel)
 			mu.Lock()
 			defer mu.Unlock()
-			found[endpoint] = &identity{history, sync.OnceValue(func() *pb.MemberListResponse { return f.membersAt(ctx, single) })}
+			found[endpoint] = &identity{history, sync.OnceValues(func() (*pb.MemberListResponse, error) { return f.membersAt(ctx, single) })}
 		})
 	}
 	work.Wait()
@@ -63,7 +63,7 @@ func (f *Flags) historyAt(ctx context.Context, single clientv3.Config) (h Histor
 		}
 		return History{report.Cluster, report.Lineage}
 	}
-	f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) error {
+	_ = f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) error {
 		var header metadata.MD
 		resp, err := pb.NewMaintenanceClient(cc).Status(ctx, &pb.StatusRequest{}, grpc.Header(&header))
 		if err == nil {
@@ -74,23 +74,25 @@ func (f *Flags) historyAt(ctx context.Context, single clientv3.Config) (h Histor
 	return h
 }
 
-func (f *Flags) membersAt(ctx context.Context, single clientv3.Config) (list *pb.MemberListResponse) {
-	f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+func (f *Flags) membersAt(ctx context.Context, single clientv3.Config) (list *pb.MemberListResponse, err error) {
+	err = f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
 		list, err = pb.NewClusterClient(cc).MemberList(ctx, &pb.MemberListRequest{})
 		return err
 	})
-	return list
+	return list, err
 }
 
 // ask sends a request to one endpoint. The credentials may be meant for another cluster, so they are sent only after a refusal.
-func (f *Flags) ask(ctx context.Context, single clientv3.Config, request func(context.Context, *grpc.ClientConn) error) {
+func (f *Flags) ask(ctx context.Context, single clientv3.Config, request func(context.Context, *grpc.ClientConn) error) error {
 	send := func(ctx context.Context, c *clientv3.Client) error { return request(ctx, c.ActiveConnection()) }
 	anonymous := single
 	anonymous.Username = ""
 	anonymous.Password = ""
 	anonymous.Token = ""
-	switch status.Code(f.WithConfig(ctx, anonymous, send)) {
+	err := f.WithConfig(ctx, anonymous, send)
+	switch status.Code(err) {
 	case codes.InvalidArgument, codes.PermissionDenied, codes.Unauthenticated:
-		_ = f.WithConfig(ctx, single, send) // the caller notices the missing response
+		return f.WithConfig(ctx, single, send)
 	}
+	return err
 }

@@ -2,6 +2,7 @@ package conn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -19,6 +20,12 @@ import (
 
 const commaAdvice = "to use all endpoints, pass one comma-separated list, as in --endpoints=A,B"
 
+// repetition has the endpoints of a repeated --endpoints.
+type repetition struct {
+	earlier, last []string
+	undecided     []string // earlier endpoints that were dropped for lack of a response
+}
+
 // KeepAllEndpoints makes every --endpoints count, for a command that only reports on each endpoint.
 func (f *Flags) KeepAllEndpoints() { f.earlier = 0 }
 
@@ -31,6 +38,7 @@ func (f *Flags) dropOtherClusters(ctx context.Context, config clientv3.Config) {
 	if len(last) == 0 || !slices.ContainsFunc(earlier, func(e string) bool { return !slices.Contains(last, e) }) {
 		return
 	}
+	f.repeated = repetition{earlier: earlier, last: last}
 	found := f.identifyAll(ctx, config, earlier, last)
 	target := lastCluster(found, earlier, last)
 	var kept []string
@@ -40,9 +48,30 @@ func (f *Flags) dropOtherClusters(ctx context.Context, config clientv3.Config) {
 			kept = append(kept, endpoint)
 			continue
 		}
+		if target == nil || found[endpoint] == nil {
+			f.repeated.undecided = append(f.repeated.undecided, endpoint)
+		}
 		fmt.Fprintf(f.stderr(), "Warning: ignoring the endpoint %s: %s; %s\n", cli.Visible(endpoint), cli.Visible(objection), commaAdvice)
 	}
 	f.Endpoints = strings.Join(append(kept, last...), ",")
+}
+
+// Undecided returns the endpoints that Config has dropped for lack of a response. A command that outlasts an outage at
+// its start can use such an endpoint after Recheck.
+func (f *Flags) Undecided() []string { return f.repeated.undecided }
+
+// Recheck returns an error for an undecided endpoint that still isn't known to belong to the last flag's cluster.
+func (f *Flags) Recheck(ctx context.Context, config clientv3.Config, endpoint string) error {
+	r := f.repeated
+	if !slices.Contains(r.undecided, endpoint) {
+		return nil
+	}
+	config.Endpoints = slices.Concat(r.earlier, r.last)
+	found := f.identifyAll(ctx, config, r.earlier, r.last)
+	if objection := whyExcluded(endpoint, found[endpoint], lastCluster(found, r.earlier, r.last)); objection != "" {
+		return errors.New(objection)
+	}
+	return nil
 }
 
 // lastCluster returns a member of the last flag's cluster, or nil. Unreachable endpoints belong to the only cluster
@@ -72,10 +101,10 @@ func lastCluster(found map[string]*identity, earlier, last []string) (target *id
 func whyExcluded(endpoint string, id, target *identity) string {
 	switch {
 	case target == nil:
-		return "the last --endpoints doesn't respond, and isn't known to belong to the same cluster"
+		return "the last --endpoints doesn't respond, and isn't known to belong to the same cluster" + id.whyUnlisted()
 	case id == nil:
 		if !target.listsAnother(endpoint) {
-			return "that endpoint doesn't respond, and isn't known to belong to the cluster of the last --endpoints"
+			return "that endpoint doesn't respond, and isn't known to belong to the cluster of the last --endpoints" + target.whyUnlisted()
 		}
 	case id.History != target.History: // a missing lineage differs too: etcd and its imported copy can share a cluster ID
 		return fmt.Sprintf("that endpoint belongs to %s, but the last --endpoints belongs to %s", id.Describe(), target.Describe())
@@ -83,10 +112,21 @@ func whyExcluded(endpoint string, id, target *identity) string {
 	return ""
 }
 
+// whyUnlisted returns the end of an objection if id's endpoint has responded, but hasn't listed the members.
+func (id *identity) whyUnlisted() string {
+	if id == nil {
+		return ""
+	}
+	if _, err := id.members(); err != nil {
+		return fmt.Sprintf(" (cannot list the members: %v)", err)
+	}
+	return ""
+}
+
 // listsAnother reports whether an endpoint that doesn't respond is the client URL of another member of id's cluster. A URL
 // that the responding member advertises for itself, such as localhost:2379, may mean another cluster on this machine.
 func (id *identity) listsAnother(endpoint string) bool {
-	list := id.members()
+	list, _ := id.members() // whyUnlisted reports the error
 	ids := advertisers(list, endpoint, asWritten)
 	if len(ids) == 0 { // only now, because a name that all members share resolves to each member's address
 		ids = advertisers(list, endpoint, addressesOf)

@@ -20,7 +20,7 @@ func TestEarlierEndpointsThatCount(t *testing.T) {
 		for i, url := range urls {
 			list.Members = append(list.Members, &pb.Member{ID: uint64(i + 1), ClientURLs: []string{"http://" + url}})
 		}
-		return &identity{History{cluster, lineage}, func() *pb.MemberListResponse { return list }}
+		return &identity{History{cluster, lineage}, func() (*pb.MemberListResponse, error) { return list, nil }}
 	}
 	found := map[string]*identity{
 		"a": member("1", "1", "a", "b", "down"), "b": member("1", "1", "b", "a", "down"),

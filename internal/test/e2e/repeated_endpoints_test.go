@@ -4,8 +4,12 @@ package e2e
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
@@ -49,5 +53,35 @@ func TestRepeatedEndpointsStayInTheLastCluster(t *testing.T) {
 				t.Error("a put reached the overridden cluster")
 			}
 		})
+	}
+}
+
+// After a power cut, the follower of an archive starts before its cluster, and the last member stays down.
+func TestBackupFollowerRechecksEndpointsAfterAnOutage(t *testing.T) {
+	needsHoldfastCommands(t)
+	t.Parallel()
+	other := startCluster(t, 1).Members[0].ClientURL
+	c := startCluster(t, 3)
+	must(0, c.KillAll())(t)
+	dir := t.TempDir()
+	log := must(os.Create(filepath.Join(t.TempDir(), "log")))(t)
+	defer log.Close()
+	logged := func(text string) bool { return strings.Contains(string(must(os.ReadFile(log.Name()))(t)), text) }
+
+	cmd := exec.Command(serverBinary, "backup", "--follow", dir, "--endpoints", other)
+	for _, endpoint := range c.Endpoints() {
+		cmd.Args = append(cmd.Args, "--endpoints", endpoint)
+	}
+	cmd.Stdout = log
+	cmd.Stderr = log
+	must(0, cmd.Start())(t)
+	defer proc.Watch(cmd).WaitOrKill(time.Now())
+	poll.Until(t, "the warning", func() bool { return logged("ignoring the endpoint " + c.Members[1].ClientURL) })
+
+	must(0, c.Members[0].Start())(t)
+	must(0, c.Members[1].Start())(t)
+	poll.Until(t, "the follower to follow a member", func() bool { return logged("following ") })
+	if logged("following " + other) {
+		t.Error("the follower followed the overridden cluster")
 	}
 }
