@@ -67,7 +67,7 @@ func (w *world) rivals(p *process, recently time.Duration) []*process {
 // lists reports whether p's cluster has a voter at the address of other, with its ID or its name.
 func (p *process) lists(other *process) bool {
 	return slices.ContainsFunc(p.Replica.Apply.State().Members(), func(m state.Member) bool {
-		return !m.Learner && slices.Contains(m.PeerURLs, other.url) && (m.ID == uint64(other.Config.Member) || m.Name == other.name)
+		return !m.Learner && slices.Contains(m.PeerURLs, other.url) && (m.ID == other.volume.Member || m.Name == other.name)
 	})
 }
 
@@ -84,7 +84,7 @@ func (p *process) mayStop(other *process) bool {
 
 func (p *process) soleVoter() bool {
 	config := p.volume.last.config
-	return config != nil && config.Quorum(func(id raft.NodeID) bool { return id == p.Config.Member })
+	return config != nil && config.Quorum(func(id raft.NodeID) bool { return uint64(id) == p.volume.Member })
 }
 
 // votersBeside counts the voters of p's cluster, except for the voter that is listed at the address of other.
@@ -95,6 +95,18 @@ func (p *process) votersBeside(other *process) (count int) {
 		}
 	}
 	return count
+}
+
+// mustYield reports whether p is a sole voter that the quorum of its rival q must stop. A single disk must stop no cluster.
+func (p *process) mustYield(q *process) bool {
+	return q.serves && p.soleVoter() && q.votersBeside(p) >= 2 && q.lists(p)
+}
+
+// excuseYielded excuses a sole voter that must not serve, even if a recovering rival has stopped that member too early.
+func (w *world) excuseYielded(m *machine) {
+	if p := m.process; p != nil && !p.serves && w.inMajority(m) && slices.ContainsFunc(w.rivals(p, 0), p.mustYield) {
+		w.suspect[m.volume.Incarnation] = true
+	}
 }
 
 // observeExit verifies that nothing but a live quorum stops a member of a healthy cluster.
@@ -116,6 +128,7 @@ func (w *world) observeExit(p *process, err error) {
 // overdue returns what the cluster has yet to do by itself, according to the last probe.
 func (w *world) overdue() *Failure {
 	for _, m := range w.machines {
+		w.excuseYielded(m)
 		if !m.serving() && w.inMajority(m) {
 			return failure(unavailable, "%v belongs to an intact, connected majority, and does not serve", m)
 		}
@@ -125,7 +138,7 @@ func (w *world) overdue() *Failure {
 	}
 	for _, p := range w.running() {
 		for _, q := range w.rivals(p, 0) {
-			if q.serves && p.serves && p.soleVoter() && q.votersBeside(p) >= 2 && q.lists(p) { // a single disk must stop no cluster
+			if p.serves && p.mustYield(q) {
 				return failure(splitBrain, "%v serves as a sole voter, although the quorum of %v lists it", p, q)
 			}
 			if q.serves && conflicts(p, q) && !q.alarmed() {
