@@ -373,6 +373,22 @@ func TestSnapshotNameIsSyncedBeforeGivingUp(t *testing.T) {
 	}
 }
 
+// If that sync fails, a power cut could leave no snapshot without the older snapshot.
+func TestSecondCopyStaysIfSnapshotNameIsNotSynced(t *testing.T) {
+	m := tight(t)
+	m.fs.SetInjector(func(op disk.Op) disk.Fault {
+		if op.Kind == disk.OpRemove && strings.HasSuffix(op.Name, ".snap") {
+			t.Errorf("%s is removed", op.Name)
+		}
+		if op.Kind == disk.OpSyncDir && op.Name == "/data/snap" {
+			return disk.Fault{Err: disk.ErrNoSpace}
+		}
+		return disk.Fault{}
+	})
+	m.still = nil
+	m.c.tick(60)
+}
+
 // Files that the member doesn't need never keep it from starting.
 func TestStartDeletesLeftovers(t *testing.T) {
 	for _, name := range []string{

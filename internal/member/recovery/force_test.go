@@ -130,6 +130,20 @@ func TestWipedMemberRecordsFailoverIDBeforeRejoin(t *testing.T) {
 	}
 }
 
+func TestForgetForceKeepsFailoverIDsAfterAnError(t *testing.T) {
+	fs := committed(foundedLog(7)).store(t, 1)
+	if err := (forceRecord{FailoverIDs: []string{"a"}}).save(fs, "/data"); err != nil {
+		t.Fatal(err)
+	}
+	fs.SetInjector(disk.FailOn(disk.OpList, "", 1, 1, disk.ErrIO))
+	if err := ForgetForce(fs, "/data"); !errors.Is(err, disk.ErrIO) {
+		t.Errorf("got %v, want the disk's error", err)
+	}
+	if record, err := loadForceRecord(fs, "/data"); err != nil || len(record.FailoverIDs) != 1 {
+		t.Errorf("recorded IDs: %q, error %v", record.FailoverIDs, err)
+	}
+}
+
 func TestFailoverIDsAreBounded(t *testing.T) {
 	fs := committed(foundedLog(7)).store(t, 1)
 	s := starter{host: newRepairHost(t, nil), fs: fs, cfg: repairConfig(fs, 1)}
