@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -45,7 +46,19 @@ func (m *machine) connectedTo(group []*machine) []*machine {
 // checkNetwork keeps clients busy for serviceWithin. If a majority of the members is connected, there must then
 // be a leader, and each member within two hops of the leader must serve. network_excuses.go has the exceptions.
 func (w *world) checkNetwork(step) {
-	for end := w.now + serviceWithin; w.now < end; w.runFor(3 * time.Second) {
+	began := w.now
+	missing := w.missingServiceAt(began + serviceWithin)
+	if missing != "" && w.disturbed > began { // a process has exited meanwhile, and may have been a relay
+		missing = w.missingServiceAt(w.disturbed + serviceWithin)
+	}
+	if missing != "" {
+		w.fail(disconnected, "%s after %v", missing, serviceWithin)
+	}
+}
+
+// missingServiceAt keeps clients busy until end, and then describes the service that is missing, or returns "".
+func (w *world) missingServiceAt(end time.Duration) string {
+	for ; w.now < end; w.runFor(3 * time.Second) {
 		w.put(step{})
 	}
 	w.probe()
@@ -55,18 +68,19 @@ func (w *world) checkNetwork(step) {
 		m.process.expected = true
 	}
 	if !slices.ContainsFunc(group, func(m *machine) bool { return 2*len(m.connectedTo(group)) > len(w.founders()) }) {
-		return
+		return ""
 	}
 	running := w.running()
 	i := slices.IndexFunc(running, func(p *process) bool { return p.serves && p.Replica.Core.Status().Leader == p.Config.Member })
 	if i < 0 {
-		w.fail(disconnected, "a majority is connected, but no leader serves after %v", serviceWithin)
+		return "a majority is connected, but no leader serves"
 	}
 	for _, m := range group {
 		if leader := running[i].machine; m.near(leader, group) && !m.serving() {
-			w.fail(disconnected, "%v is within two hops of leader %v, but does not serve after %v", m, leader, serviceWithin)
+			return fmt.Sprintf("%v is within two hops of leader %v, but does not serve", m, leader)
 		}
 	}
+	return ""
 }
 
 // checkDisplaced verifies that no copy makes the process that serves as the member exit.

@@ -88,6 +88,8 @@ var named = []struct{ name, text string }{
 	{"constrained-no-relay", "fresh members=5 no-relay: block 1-2,2-3,2-4,2-5 +6s; put +1s; kill 1 +0s; block 3-4,3-5,4-5 +20s; refuses 2,3,4,5 +0s"},
 	// A copy of the leader reaches only member 3, and the leader only member 2.
 	{"copy-beside-partition", "fresh no-relay: clone 1 +0s; block 1-3,2-3,4-2 +20s; put +1s; refuses 3,4 +0s; complete 1,2 +0s"},
+	// A copy relays for member 4, and exits just before the check.
+	{"relay-exits", "fresh members=5 seed=3831: clone 2; unplug 2; block 1>2,1-4,1>5,2-4,2>6,3>2,4-6,5>2,5>4,6>1,6>5 +252ms; clone 2; start all; clone 2 +6ms; block 1-2,1>4,1-5,2>3,2>5,3-4,3>6,4>2,5>3,5>4,6>2 +934ms; connected"},
 	// An outdated copy starts while the member is down. The member must not have to rejoin.
 	{"stale-copy", "fresh: block 4-1,4-2 +0s; clone 3; put; stop 3; block +20s; refuses 4; stop 2; start 3; complete 1,3"},
 	// A copy starts at the updated URL beside a partition, while the original runs. Restarts prove nothing.
