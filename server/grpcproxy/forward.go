@@ -20,6 +20,8 @@ import (
 type forwarder struct {
 	conn  grpc.ClientConnInterface
 	cache *cache
+	// namespaced withholds the lineage, so that a client doesn't take the proxy's keys for the members' keys.
+	namespaced bool
 }
 
 // forwarded lists the services whose calls are forwarded. Auth must be first.
@@ -38,7 +40,7 @@ func (f *forwarder) handle(_ any, ss grpc.ServerStream) error {
 		return err
 	}
 	go passRequests(ss, cs, cancel)
-	if method == pb.Maintenance_Status_FullMethodName {
+	if method == pb.Maintenance_Status_FullMethodName && !f.namespaced {
 		passLineage(cs, ss)
 	}
 	err = passAnswers(cs, ss)

@@ -208,7 +208,7 @@ func (p *Proxy) newGRPC() error {
 	if p.config.LogCalls {
 		f.log = p.config.Log
 	}
-	forward := &forwarder{conn, p.cache}
+	forward := &forwarder{conn: conn, cache: p.cache, namespaced: p.config.Namespace != ""}
 	p.grpc = grpc.NewServer(append(p.options(), grpc.UnaryInterceptor(f.unary), grpc.StreamInterceptor(f.stream), grpc.UnknownServiceHandler(forward.handle))...)
 	pb.RegisterKVServer(p.grpc, kvServer{keys: top})
 	pb.RegisterWatchServer(p.grpc, watchServer{hub: &watchHub{

@@ -41,6 +41,10 @@ func TestStatusCarriesTheLineage(t *testing.T) {
 	if got, want := lineage(through), lineage(direct); got != want {
 		t.Errorf("got lineage %x, want %x", got, want)
 	}
+	namespaced := startProxy(t, direct.Endpoints()[0], func(c *Config) { c.Namespace = "app/" })
+	if got := lineage(connect(t, namespaced.Addr())); got != 0 {
+		t.Errorf("got lineage %x through a proxy with a namespace, want none", got)
+	}
 }
 
 // TestAdminCallsAreForwarded: maintenance, members and health work as without a proxy.
