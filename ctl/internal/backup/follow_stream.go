@@ -35,7 +35,7 @@ type feedStream struct {
 func feedDialer(f *conn.Flags, config clientv3.Config) archive.Dial {
 	return func(ctx context.Context, endpoint string) (_ feed.Source, err error) {
 		if err := f.Recheck(ctx, config, endpoint); err != nil {
-			return nil, err
+			return nil, explainFeedError(err)
 		}
 		config.Endpoints = []string{endpoint}
 		s := &feedStream{timeout: f.Timeout}
@@ -95,7 +95,7 @@ func explainFeedError(err error) error {
 		err = fmt.Errorf("%w: a backup needs a user with the root role", err)
 	case status.Code(err) == codes.Unavailable:
 		return errors.New(status.Convert(err).Message())
-	case !errors.As(err, new(*conn.LoginError)):
+	case !errors.As(err, new(*conn.LoginError)) && !errors.Is(err, conn.ErrOtherCluster):
 		return err
 	}
 	return &archive.RefusedError{Err: err}

@@ -60,7 +60,11 @@ func (f *Flags) dropOtherClusters(ctx context.Context, config clientv3.Config) {
 // its start can use such an endpoint after Recheck.
 func (f *Flags) Undecided() []string { return f.repeated.undecided }
 
+// ErrOtherCluster means that an endpoint and the last flag's endpoint have responded with different identities.
+var ErrOtherCluster = errors.New("wrong cluster")
+
 // Recheck returns an error for an undecided endpoint that still isn't known to belong to the last flag's cluster.
+// The caller should pause after ErrOtherCluster or a LoginError, because a retry won't help and may cost a login.
 func (f *Flags) Recheck(ctx context.Context, config clientv3.Config, endpoint string) error {
 	r := f.repeated
 	if !slices.Contains(r.undecided, endpoint) {
@@ -68,10 +72,22 @@ func (f *Flags) Recheck(ctx context.Context, config clientv3.Config, endpoint st
 	}
 	config.Endpoints = slices.Concat(r.earlier, r.last)
 	found := f.identifyAll(ctx, config, r.earlier, r.last)
-	if objection := whyExcluded(endpoint, found[endpoint], lastCluster(found, r.earlier, r.last)); objection != "" {
-		return errors.New(objection)
+	id := found[endpoint]
+	if id == nil {
+		return errors.New("no response")
 	}
-	return nil
+	target := lastCluster(found, r.earlier, r.last)
+	objection := whyExcluded(endpoint, id, target)
+	if objection == "" {
+		return nil
+	}
+	if target != nil {
+		return fmt.Errorf("%w: %s", ErrOtherCluster, objection)
+	}
+	if _, err := id.members(); errors.As(err, new(*LoginError)) {
+		return err
+	}
+	return errors.New(objection)
 }
 
 // lastCluster returns a member of the last flag's cluster, or nil. Unreachable endpoints belong to the only cluster

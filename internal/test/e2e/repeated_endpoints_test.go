@@ -63,19 +63,7 @@ func TestBackupFollowerRechecksEndpointsAfterAnOutage(t *testing.T) {
 	other := startCluster(t, 1).Members[0].ClientURL
 	c := startCluster(t, 3)
 	must(0, c.KillAll())(t)
-	dir := t.TempDir()
-	log := must(os.Create(filepath.Join(t.TempDir(), "log")))(t)
-	defer log.Close()
-	logged := func(text string) bool { return strings.Contains(string(must(os.ReadFile(log.Name()))(t)), text) }
-
-	cmd := exec.Command(serverBinary, "backup", "--follow", dir, "--endpoints", other)
-	for _, endpoint := range c.Endpoints() {
-		cmd.Args = append(cmd.Args, "--endpoints", endpoint)
-	}
-	cmd.Stdout = log
-	cmd.Stderr = log
-	must(0, cmd.Start())(t)
-	defer proc.Watch(cmd).WaitOrKill(time.Now())
+	logged := startFollowerWithEndpoints(t, "", append([]string{other}, c.Endpoints()...)...)
 	poll.Until(t, "the warning", func() bool { return logged("ignoring the endpoint " + c.Members[1].ClientURL) })
 
 	must(0, c.Members[0].Start())(t)
@@ -84,4 +72,38 @@ func TestBackupFollowerRechecksEndpointsAfterAnOutage(t *testing.T) {
 	if logged("following " + other) {
 		t.Error("the follower followed the overridden cluster")
 	}
+}
+
+// A follower pauses after a refusal, and exits when every endpoint has refused. Otherwise each round would cost a login.
+func TestBackupFollowerCountsRefusalsOfRecheckedEndpoints(t *testing.T) {
+	needsHoldfastCommands(t)
+	t.Parallel()
+	other := startCluster(t, 1).Members[0].ClientURL
+	member := startCluster(t, 1, "--bcrypt-cost=4").Members[0]
+	enableAuth(t, connect(t, member.ClientURL))
+
+	logged := startFollowerWithEndpoints(t, "root:wrong", member.ClientURL, proc.UnusedAddress(t))
+	poll.Until(t, "the refusal", func() bool { return logged(member.ClientURL + ": login failed") })
+
+	must(0, member.Stop(poll.Limit))(t)
+	logged = startFollowerWithEndpoints(t, "root:wrong", other, member.ClientURL)
+	poll.Until(t, "the warning", func() bool { return logged("ignoring the endpoint " + other) })
+	must(0, member.Start())(t)
+	poll.Until(t, "the follower to exit", func() bool { return logged("holdfast: " + member.ClientURL + ": login failed") })
+}
+
+// startFollowerWithEndpoints starts backup --follow with one --endpoints for each endpoint. logged searches its output.
+func startFollowerWithEndpoints(t *testing.T, user string, endpoints ...string) (logged func(text string) bool) {
+	log := must(os.Create(filepath.Join(t.TempDir(), "log")))(t)
+	t.Cleanup(func() { log.Close() })
+	cmd := exec.Command(serverBinary, "backup", "--follow", t.TempDir(), "--user="+user)
+	for _, endpoint := range endpoints {
+		cmd.Args = append(cmd.Args, "--endpoints", endpoint)
+	}
+	cmd.Stdout = log
+	cmd.Stderr = log
+	must(0, cmd.Start())(t)
+	process := proc.Watch(cmd)
+	t.Cleanup(func() { process.WaitOrKill(time.Now()) })
+	return func(text string) bool { return strings.Contains(string(must(os.ReadFile(log.Name()))(t)), text) }
 }
