@@ -79,7 +79,7 @@ func FuzzConfig(f *testing.F) {
 		c := DefaultConfig()
 		c.DataDir = "d"
 		c.ListenClientURLs, c.AdvertiseClientURLs, c.InitialAdvertisePeerURLs, c.InitialCluster, c.FeatureGates = client, client, peer, cluster, gates
-		s, err := c.check()
+		s, err := c.checkFounding() // check alone leaves the IDs unset if only a first start would fail
 		if err != nil {
 			if err.Error() == "" {
 				t.Fatal("an error without a text")
