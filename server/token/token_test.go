@@ -360,6 +360,8 @@ func TestNew(t *testing.T) {
 
 func FuzzJWT(f *testing.F) {
 	k, a := makeFiles(f).jwt(f, "jwt,sign-method=HS256,priv-key=@secret.key"), table(f)
+	// Each fuzzing process must sign the same token, because the processes exchange their seeds.
+	k.signNow = func() time.Time { return time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC) }
 	good, err := k.Sign("bob", a.Revision())
 	if err != nil {
 		f.Fatal(err)
