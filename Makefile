@@ -260,8 +260,9 @@ test-browser: ## the explorer and the console in Chromium, and eslint and tsc on
 	npm --prefix internal/test/browser run check
 	$(GO) test -C internal/test/browser -count=1 .
 
+# Beside the other packages on two cores, ./sim alone takes more than an hour.
 race: ## every test with the race detector, including the simulator (slow)
-	$(GO) test -race -timeout 60m ./...
+	$(TEST_RACE) -timeout 2h ./...
 
 # Minimizing new inputs would take most of so short a time.
 fuzz-short: ## every fuzz target for FUZZTIME=10s
