@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -29,6 +30,7 @@ type feedStream struct {
 	stream  grpc.ClientStream
 	timeout time.Duration
 	inBase  bool
+	recheck func() // runs after the first response, when the member knows its cluster's current members
 }
 
 // feedDialer opens streams. Each stream has its own session, and so the latest TLS files.
@@ -38,7 +40,7 @@ func feedDialer(f *conn.Flags, config clientv3.Config) archive.Dial {
 			return nil, explainFeedError(err)
 		}
 		config.Endpoints = []string{endpoint}
-		s := &feedStream{timeout: f.Timeout}
+		s := &feedStream{timeout: f.Timeout, recheck: sync.OnceFunc(func() { f.RecheckAll(ctx, config) })}
 		if s.session, err = f.OpenWith(ctx, config); err != nil {
 			return nil, explainFeedError(err)
 		}
@@ -79,6 +81,7 @@ func (s *feedStream) Next(_ context.Context, q feed.Request) (r feed.Response, e
 	}); err != nil {
 		return r, err
 	}
+	s.recheck()
 	r, err = feed.DecodeResponse(message.Value)
 	s.inBase = (s.inBase || r.BaseBegins) && !r.BaseEnds
 	return r, err

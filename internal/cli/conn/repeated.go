@@ -58,7 +58,7 @@ func (f *Flags) dropOtherClusters(ctx context.Context, config clientv3.Config) {
 
 // Undecided returns the endpoints that Config has dropped for lack of a response. A command that outlasts an outage at
 // its start can use such an endpoint after Recheck.
-func (f *Flags) Undecided() []string { return f.repeated.undecided }
+func (f *Flags) Undecided() []string { return slices.Clone(f.repeated.undecided) }
 
 // ErrOtherCluster means that an endpoint and the last flag's endpoint have responded with different identities.
 var ErrOtherCluster = errors.New("wrong cluster")
@@ -66,21 +66,18 @@ var ErrOtherCluster = errors.New("wrong cluster")
 // Recheck returns an error for an undecided endpoint that still isn't known to belong to the last flag's cluster.
 // The caller should pause after ErrOtherCluster or a LoginError, because a retry won't help and may cost a login.
 func (f *Flags) Recheck(ctx context.Context, config clientv3.Config, endpoint string) error {
-	r := f.repeated
-	if !slices.Contains(r.undecided, endpoint) {
+	if !slices.Contains(f.repeated.undecided, endpoint) {
 		return nil
 	}
-	config.Endpoints = slices.Concat(r.earlier, r.last)
-	found := f.identifyAll(ctx, config, r.earlier, r.last)
+	found, target := f.admit(ctx, config)
+	if !slices.Contains(f.repeated.undecided, endpoint) {
+		return nil
+	}
 	id := found[endpoint]
 	if id == nil {
 		return errors.New("no response")
 	}
-	target := lastCluster(found, r.earlier, r.last)
 	objection := whyExcluded(endpoint, id, target)
-	if objection == "" {
-		return nil
-	}
 	if target != nil {
 		return fmt.Errorf("%w: %s", ErrOtherCluster, objection)
 	}
@@ -88,6 +85,27 @@ func (f *Flags) Recheck(ctx context.Context, config clientv3.Config, endpoint st
 		return err
 	}
 	return errors.New(objection)
+}
+
+// RecheckAll repeats the check for all undecided endpoints. Call RecheckAll when a cluster has responded, because the
+// last flag's member may have been removed or replaced by the time that the caller needs another endpoint.
+func (f *Flags) RecheckAll(ctx context.Context, config clientv3.Config) {
+	if len(f.repeated.undecided) > 0 {
+		f.admit(ctx, config)
+	}
+}
+
+// admit identifies the endpoints again. An undecided endpoint of the last flag's cluster counts from then on, like an
+// endpoint that Config has kept.
+func (f *Flags) admit(ctx context.Context, config clientv3.Config) (found map[string]*identity, target *identity) {
+	r := &f.repeated
+	config.Endpoints = slices.Concat(r.earlier, r.last)
+	found = f.identifyAll(ctx, config, r.earlier, r.last)
+	target = lastCluster(found, r.earlier, r.last)
+	if target != nil {
+		r.undecided = slices.DeleteFunc(r.undecided, func(e string) bool { return whyExcluded(e, found[e], target) == "" })
+	}
+	return found, target
 }
 
 // lastCluster returns a member of the last flag's cluster, or nil. Unreachable endpoints belong to the only cluster

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
@@ -72,6 +75,33 @@ func TestBackupFollowerRechecksEndpointsAfterAnOutage(t *testing.T) {
 	if logged("following " + other) {
 		t.Error("the follower followed the overridden cluster")
 	}
+}
+
+// A follower that started in an outage learns its cluster from the last member, and then no longer needs that member.
+func TestBackupFollowerOutlivesTheLastEndpoint(t *testing.T) {
+	needsHoldfastCommands(t)
+	t.Parallel()
+	c := startCluster(t, 3)
+	first, last := c.Members[0], c.Members[2]
+	must(0, c.KillAll())(t)
+	logged := startFollowerWithEndpoints(t, "", first.ClientURL, last.ClientURL)
+	poll.Until(t, "the warning", func() bool { return logged("ignoring the endpoint " + first.ClientURL) })
+
+	must(0, c.Members[1].Start())(t)
+	must(0, last.Start())(t)
+	poll.Until(t, "the follower to follow the last member", func() bool { return logged("following " + last.ClientURL) })
+
+	must(0, first.Start())(t)
+	client := connect(t, first.ClientURL)
+	id := must(connect(t, last.ClientURL).Status(patient(t), last.ClientURL))(t).Header.MemberId
+	poll.Within(t, poll.Limit, func() error { // a removal is refused until the first member has caught up
+		_, err := client.MemberRemove(patient(t), id)
+		if errors.Is(err, rpctypes.ErrMemberNotFound) {
+			return nil
+		}
+		return err
+	})
+	poll.Until(t, "the follower to follow the first member", func() bool { return logged("following " + first.ClientURL) })
 }
 
 // A follower pauses after a refusal, and exits when every endpoint has refused. Otherwise each round would cost a login.
