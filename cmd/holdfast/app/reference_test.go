@@ -45,7 +45,7 @@ A repeated ~--endpoints~ adds only members of the last flag's cluster, with the 
 ignored with a warning, so a caller can override a wrapper's default. An endpoint that doesn't respond belongs to the cluster that lists
 its address, under any name of the host, for a member other than the responding member.
 If no single cluster lists an unreachable last endpoint, the command uses only the last flag, and fails as with that flag alone.
-~backup --follow~ repeats the check for the endpoints that it had to ignore for lack of a response.
+~backup --follow~ repeats the check for the endpoints that it had to ignore for lack of a response. An endpoint that passes counts until the follower exits.
 One comma-separated list skips this check and its requests. ~status~, ~health~, ~doctor~, ~support~, and ~endpoint~ without ~--cluster~
 use every endpoint.
 
