@@ -101,13 +101,7 @@ func (e *unreachableError) Unwrap() error { return e.reasons }
 
 // Explain replaces a generic timeout or unavailability error with the diagnosed causes.
 func (c *EndpointCheck) Explain(err error) error {
-	if err == nil {
-		return nil
-	}
-	code := status.Code(err)
-	vague := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
-		code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled
-	if !vague || strings.Contains(err.Error(), "etcdserver: ") { // a member has given its reason
+	if !unanswered(err) {
 		return err
 	}
 	c.once.Do(func() { close(c.hurry) })
@@ -129,6 +123,14 @@ func (c *EndpointCheck) Explain(err error) error {
 		return err
 	}
 	return &unansweredError{err, reasons}
+}
+
+// unanswered reports whether err is a timeout or an unavailability for which no member has given a reason.
+func unanswered(err error) bool {
+	code := status.Code(err)
+	vague := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
+		code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled
+	return vague && !strings.Contains(err.Error(), "etcdserver: ")
 }
 
 // errNoMajority: an endpoint can be used, and yet there is no answer.

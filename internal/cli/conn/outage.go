@@ -38,14 +38,31 @@ func NewOutageLog(w io.Writer) *redial.Reporter {
 // OpenLasting is OpenWith for a command that outlasts its connections. The session is Reloading, and reports why it
 // can't reconnect.
 func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages *redial.Reporter) (*Session, error) {
-	var s *Session // set before the first stream
+	var s *Session // nil during the first login
+	noteResponse := func() {
+		if s != nil {
+			s.answered.Store(true)
+		}
+	}
 	lasting := Reloading(config)
-	lasting.DialOptions = append(slices.Clip(lasting.DialOptions), afterStreamResponse(func() { s.answered.Store(true) }))
+	lasting.DialOptions = append(slices.Clip(lasting.DialOptions), afterUnaryResponse(noteResponse), afterStreamResponse(noteResponse))
 	s, err := f.OpenWith(ctx, lasting)
 	if err == nil {
 		go redial.Watch(s.Context, s.ActiveConnection(), func(ctx context.Context) error { return Unreachable(ctx, config) }, outages)
 	}
 	return s, err
+}
+
+// afterUnaryResponse calls notify after each response to a request. A refusal is a response too.
+func afterUnaryResponse(notify func()) grpc.DialOption {
+	return grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, request, response any, cc *grpc.ClientConn,
+		send grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		err := send(ctx, method, request, response, cc, opts...)
+		if !unanswered(err) {
+			notify()
+		}
+		return err
+	})
 }
 
 // afterStreamResponse calls notify after each response on a stream.
