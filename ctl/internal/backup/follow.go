@@ -89,7 +89,7 @@ func (f *followFlags) run(cmd *cobra.Command, client *conn.Flags, dir string, ou
 		go server.Serve(listener)
 	}
 	endpoints := slices.Concat(config.Endpoints, client.Undecided())
-	return followExit(follower.Run(ctx, endpoints, feedDialer(client, config)))
+	return followExit(follower.Run(ctx, endpoints, feedDialer(ctx, client, config)))
 }
 
 func followExit(err error) error {

@@ -34,13 +34,14 @@ type feedStream struct {
 }
 
 // feedDialer opens streams. Each stream has its own session, and so the latest TLS files.
-func feedDialer(f *conn.Flags, config clientv3.Config) archive.Dial {
+// When running ends, the streams stop checking other endpoints, because the backlog needs the remaining time.
+func feedDialer(running context.Context, f *conn.Flags, config clientv3.Config) archive.Dial {
 	return func(ctx context.Context, endpoint string) (_ feed.Source, err error) {
 		if err := f.Recheck(ctx, config, endpoint); err != nil {
 			return nil, explainFeedError(err)
 		}
 		config.Endpoints = []string{endpoint}
-		s := &feedStream{timeout: f.Timeout, recheck: sync.OnceFunc(func() { f.RecheckAll(ctx, config) })}
+		s := &feedStream{timeout: f.Timeout, recheck: sync.OnceFunc(func() { f.RecheckAll(running, config) })}
 		if s.session, err = f.OpenWith(ctx, config); err != nil {
 			return nil, explainFeedError(err)
 		}

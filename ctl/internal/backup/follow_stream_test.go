@@ -1,0 +1,72 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"sync/atomic"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/server/servertest"
+)
+
+// A check of other endpoints can take seconds, which a stopping follower needs for its backlog.
+func TestStoppingFollowerChecksNoOtherEndpoint(t *testing.T) {
+	member := servertest.Start(t, 1).Endpoints()[0]
+	tunnel, open := startClosedTunnel(t, member)
+	var flags conn.Flags
+	cmd := &cobra.Command{}
+	cmd.SetErr(io.Discard)
+	flags.Bind(cmd)
+	if err := cmd.ParseFlags([]string{"--endpoints", tunnel, "--endpoints", member, "--timeout", "1m"}); err != nil {
+		t.Fatal(err)
+	}
+	config, err := flags.Config(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	admitsTunnel := func(running context.Context) bool {
+		stream, err := feedDialer(running, &flags, config)(t.Context(), member)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer stream.Close()
+		if _, err := stream.Next(t.Context(), feed.Request{WantBase: true}); err != nil {
+			t.Fatal(err)
+		}
+		return len(flags.Undecided()) == 0
+	}
+
+	open.Store(true)
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	if admitsTunnel(stopped) {
+		t.Error("a stopping follower checked the tunnel")
+	}
+	poll.Until(t, "a running follower to admit the tunnel", func() bool { return admitsTunnel(t.Context()) })
+}
+
+// startClosedTunnel returns a URL that forwards HTTP requests to a member once open is set.
+func startClosedTunnel(t *testing.T, member string) (url string, open *atomic.Bool) {
+	open = new(atomic.Bool)
+	_, address := (&conn.Diagnosis{Endpoint: member}).Address()
+	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme = "http"
+		r.Out.URL.Host = address
+	}}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !open.Load() {
+			panic(http.ErrAbortHandler)
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL, open
+}
