@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
@@ -38,12 +39,8 @@ func NewOutageLog(w io.Writer) *redial.Reporter {
 // OpenLasting is OpenWith for a command that outlasts its connections. The session is Reloading, and reports why it
 // can't reconnect.
 func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages *redial.Reporter) (*Session, error) {
-	var s *Session // nil during the first login
-	noteResponse := func() {
-		if s != nil {
-			s.answered.Store(true)
-		}
-	}
+	var s *Session // set before the first request other than a login
+	noteResponse := func() { s.answered.Store(true) }
 	lasting := Reloading(config)
 	lasting.DialOptions = append(slices.Clip(lasting.DialOptions), afterUnaryResponse(noteResponse), afterStreamResponse(noteResponse))
 	s, err := f.OpenWith(ctx, lasting)
@@ -54,11 +51,12 @@ func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages
 }
 
 // afterUnaryResponse calls notify after each response to a request. A refusal is a response too.
+// A login doesn't count: a watch has no starting revision yet, and would skip the changes during an outage.
 func afterUnaryResponse(notify func()) grpc.DialOption {
 	return grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, request, response any, cc *grpc.ClientConn,
 		send grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		err := send(ctx, method, request, response, cc, opts...)
-		if !unanswered(err) {
+		if method != pb.Auth_Authenticate_FullMethodName && !unanswered(err) {
 			notify()
 		}
 		return err

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -20,28 +21,32 @@ import (
 
 // TestOutageJustAfterTheStart: the check of the endpoints cancels a lasting session only if that session has had no response.
 func TestOutageJustAfterTheStart(t *testing.T) {
-	openStream := func(ctx context.Context, client healthpb.HealthClient) error {
-		_, err := client.Watch(ctx, &healthpb.HealthCheckRequest{})
+	openStream := func(ctx context.Context, cc *grpc.ClientConn) error {
+		_, err := healthpb.NewHealthClient(cc).Watch(ctx, &healthpb.HealthCheckRequest{})
 		return err
 	}
-	readStream := func(ctx context.Context, client healthpb.HealthClient) error {
-		stream, err := client.Watch(ctx, &healthpb.HealthCheckRequest{})
+	readStream := func(ctx context.Context, cc *grpc.ClientConn) error {
+		stream, err := healthpb.NewHealthClient(cc).Watch(ctx, &healthpb.HealthCheckRequest{})
 		if err == nil {
 			_, err = stream.Recv()
 		}
 		return err
 	}
-	call := func(service string, timeout time.Duration) func(context.Context, healthpb.HealthClient) error {
-		return func(ctx context.Context, client healthpb.HealthClient) error {
+	call := func(service string, timeout time.Duration) func(context.Context, *grpc.ClientConn) error {
+		return func(ctx context.Context, cc *grpc.ClientConn) error {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			_, err := client.Check(ctx, &healthpb.HealthCheckRequest{Service: service})
+			_, err := healthpb.NewHealthClient(cc).Check(ctx, &healthpb.HealthCheckRequest{Service: service})
 			return err
 		}
 	}
+	login := func(ctx context.Context, cc *grpc.ClientConn) error {
+		_, err := pb.NewAuthClient(cc).Authenticate(ctx, &pb.AuthenticateRequest{})
+		return err
+	}
 	for _, c := range []struct {
 		name     string
-		use      func(context.Context, healthpb.HealthClient) error
+		use      func(context.Context, *grpc.ClientConn) error
 		code     codes.Code
 		canceled bool
 	}{
@@ -50,11 +55,12 @@ func TestOutageJustAfterTheStart(t *testing.T) {
 		{"a request without a response", call("", 0), codes.DeadlineExceeded, true},
 		{"a request with a response", call("", poll.Limit), codes.OK, false},
 		{"a refused request", call("unknown", poll.Limit), codes.NotFound, false},
+		{"only a login", login, codes.Unimplemented, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			server, s := openHealthSession(t)
-			if err := c.use(s.Context, healthpb.NewHealthClient(s.ActiveConnection())); status.Code(err) != c.code {
+			if err := c.use(s.Context, s.ActiveConnection()); status.Code(err) != c.code {
 				t.Fatalf("got %v, want the code %v", err, c.code)
 			}
 
