@@ -45,7 +45,7 @@ func (s surveyor) askRPCs(ctx context.Context, row *memberStatus) error {
 		}
 		return d.NoAnswer()
 	}
-	check := s.flags.CheckEndpoints(ctx, s.secure, endpoints, true)
+	check := s.flags.CheckEndpoints(ctx, s.session.Secure, endpoints, true)
 	defer check.Stop()
 	conn, err := s.session.Dial(row.Endpoint)
 	if err != nil {

@@ -296,6 +296,11 @@ func (f *Flags) NameTimeout(err error) error {
 // Transport returns the latest TLS configuration for the endpoints, or nil for plaintext. The first endpoint's scheme
 // applies to all, as in etcd's client.
 func Transport(secure *tls.Config, endpoints []string) *tls.Config {
+	return Latest(forScheme(secure, endpoints))
+}
+
+// forScheme is Transport without a newer version of the files.
+func forScheme(secure *tls.Config, endpoints []string) *tls.Config {
 	switch scheme, _, _ := strings.Cut(endpoints[0], ":"); scheme {
 	case "http":
 		return nil
@@ -304,5 +309,5 @@ func Transport(secure *tls.Config, endpoints []string) *tls.Config {
 			return &tls.Config{MinVersion: tls.VersionTLS12}
 		}
 	}
-	return Latest(secure)
+	return secure
 }

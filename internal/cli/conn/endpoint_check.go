@@ -37,6 +37,7 @@ const (
 )
 
 // CheckEndpoints starts a check. A hasty check doesn't wait for members that report that they are not serving yet.
+// secure is the configuration of the requests. The check ignores newer TLS files, which wouldn't help those requests.
 func (f *Flags) CheckEndpoints(ctx context.Context, secure *tls.Config, endpoints []string, hasty bool) *EndpointCheck {
 	c := &EndpointCheck{hurry: make(chan struct{}), looked: make(chan struct{}), faults: make([]error, len(endpoints))}
 	c.Context, c.cancel = context.WithCancelCause(ctx)
@@ -51,7 +52,7 @@ func (f *Flags) CheckEndpoints(ctx context.Context, secure *tls.Config, endpoint
 		var work sync.WaitGroup
 		for i, e := range endpoints {
 			work.Go(func() {
-				c.look(i, &Diagnosis{Endpoint: e, Secure: Transport(secure, endpoints), Hasty: hasty}, f.dialTimeout)
+				c.look(i, &Diagnosis{Endpoint: e, Secure: forScheme(secure, endpoints), Hasty: hasty}, f.dialTimeout)
 			})
 		}
 		work.Wait()
