@@ -172,7 +172,7 @@ func attempt[T any](ctx context.Context, m *member, timeout time.Duration, do re
 func sendFirst[T any](ctx context.Context, c *cluster, do request[T]) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.flags.Timeout)
 	defer cancel()
-	check := c.flags.CheckEndpoints(ctx, conn.Latest(c.config.TLS), c.config.Endpoints, false)
+	check := c.flags.CheckReloading(ctx, c.config.TLS, c.config.Endpoints)
 	defer check.Stop()
 	defer c.started.Store(true)
 	value, err := send(check.Context, c, do)

@@ -232,7 +232,12 @@ func (f *Flags) Open(ctx context.Context) (*Session, error) {
 // OpenWith is Open with a configuration from Config.
 func (f *Flags) OpenWith(ctx context.Context, config clientv3.Config) (*Session, error) {
 	config.TLS = Latest(config.TLS)
-	s := &Session{EndpointCheck: f.CheckEndpoints(ctx, config.TLS, config.Endpoints, false), Login: &f.login, Secure: config.TLS}
+	return f.openChecked(config, f.CheckEndpoints(ctx, config.TLS, config.Endpoints, false))
+}
+
+// openChecked opens a session that owns the check.
+func (f *Flags) openChecked(config clientv3.Config, check *EndpointCheck) (*Session, error) {
+	s := &Session{EndpointCheck: check, Login: &f.login, Secure: config.TLS}
 	config.Context = s.Context
 	var err error
 	if s.Client, err = clientv3.New(config); err != nil {

@@ -39,6 +39,15 @@ const (
 // CheckEndpoints starts a check. A hasty check doesn't wait for members that report that they are not serving yet.
 // secure is the configuration of the requests. The check ignores newer TLS files, which wouldn't help those requests.
 func (f *Flags) CheckEndpoints(ctx context.Context, secure *tls.Config, endpoints []string, hasty bool) *EndpointCheck {
+	return f.startCheck(ctx, func() *tls.Config { return forScheme(secure, endpoints) }, endpoints, hasty)
+}
+
+// CheckReloading is CheckEndpoints for a Reloading client, whose next connection will use the newest TLS files.
+func (f *Flags) CheckReloading(ctx context.Context, secure *tls.Config, endpoints []string) *EndpointCheck {
+	return f.startCheck(ctx, func() *tls.Config { return Transport(secure, endpoints) }, endpoints, false)
+}
+
+func (f *Flags) startCheck(ctx context.Context, secure func() *tls.Config, endpoints []string, hasty bool) *EndpointCheck {
 	c := &EndpointCheck{hurry: make(chan struct{}), looked: make(chan struct{}), faults: make([]error, len(endpoints))}
 	c.Context, c.cancel = context.WithCancelCause(ctx)
 	go func() {
@@ -52,7 +61,7 @@ func (f *Flags) CheckEndpoints(ctx context.Context, secure *tls.Config, endpoint
 		var work sync.WaitGroup
 		for i, e := range endpoints {
 			work.Go(func() {
-				c.look(i, &Diagnosis{Endpoint: e, Secure: forScheme(secure, endpoints), Hasty: hasty}, f.dialTimeout)
+				c.look(i, &Diagnosis{Endpoint: e, Secure: secure(), Hasty: hasty}, f.dialTimeout)
 			})
 		}
 		work.Wait()

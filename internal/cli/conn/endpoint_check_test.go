@@ -15,7 +15,7 @@ import (
 )
 
 // A request keeps the TLS files of its start. A check with newer files would find no fault, and leave that request
-// waiting for its whole timeout.
+// waiting for its whole timeout. Only a Reloading client gets the newer files.
 func TestCheckUsesTheTLSFilesOfTheRequest(t *testing.T) {
 	must := func(err error) {
 		t.Helper()
@@ -43,5 +43,12 @@ func TestCheckUsesTheTLSFilesOfTheRequest(t *testing.T) {
 	<-check.looked
 	if cause := context.Cause(check.Context); cause == nil || !strings.Contains(cause.Error(), "isn't signed by a trusted CA") {
 		t.Errorf("the request's context has the cause %v, want the fault of the old CA", cause)
+	}
+
+	reloading := new(Flags).CheckReloading(t.Context(), old, []string{server.URL})
+	defer reloading.Stop()
+	<-reloading.looked
+	if cause := context.Cause(reloading.Context); cause != nil {
+		t.Errorf("the check canceled a request that reconnects with the new CA: %v", cause)
 	}
 }

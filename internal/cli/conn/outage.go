@@ -39,11 +39,12 @@ func NewOutageLog(w io.Writer) *redial.Reporter {
 // OpenLasting is OpenWith for a command that outlasts its connections. The session is Reloading, and reports why it
 // can't reconnect.
 func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages *redial.Reporter) (*Session, error) {
-	var s *Session // set before the first request other than a login
-	noteResponse := func() { s.answered.Store(true) }
+	config.TLS = Latest(config.TLS)
+	check := f.CheckReloading(ctx, config.TLS, config.Endpoints)
+	noteResponse := func() { check.answered.Store(true) }
 	lasting := Reloading(config)
 	lasting.DialOptions = append(slices.Clip(lasting.DialOptions), afterUnaryResponse(noteResponse), afterStreamResponse(noteResponse))
-	s, err := f.OpenWith(ctx, lasting)
+	s, err := f.openChecked(lasting, check)
 	if err == nil {
 		go redial.Watch(s.Context, s.ActiveConnection(), func(ctx context.Context) error { return Unreachable(ctx, config) }, outages)
 	}
