@@ -11,10 +11,16 @@ import "time"
 // where speed is the rate of this member's commits, and target is the latency that a full window should have (see
 // latency). All members see the same queue, so together they keep that queue near the target, and bytesMin divides the
 // throughput among them.
+//
+// After stalls, one member can keep the queue above its peers' targets. Their speed then falls without shortening that
+// queue. A window is therefore at least a quarter of the mean that the peers have in flight.
 type Bytes struct {
 	size, most int64
 	speed      float64 // bytes per second
 	latency    latency
+
+	peers     int
+	peerBytes int64 // of all peers, committed during the last sample's flight
 
 	// admitted and committed count this member's bytes. all counts the committed bytes of all members.
 	admitted, committed, all int64
@@ -37,6 +43,9 @@ const (
 	bytesMin = 128 << 10
 	// assumedSpeed holds while no write waits. A low rate then only shows that the clients send little.
 	assumedSpeed = 48 << 20
+	// peerRatio limits how much smaller a window is than the peers' mean. With a ratio near 1, the windows couldn't shrink
+	// together, and a member with a slow upload would admit more than its link can carry.
+	peerRatio = 4
 )
 
 // NewBytes returns a window that never exceeds the given size.
@@ -45,6 +54,9 @@ func NewBytes(most int64) Bytes {
 	w.resize()
 	return w
 }
+
+// SetPeers records the number of other members that can admit writes.
+func (w *Bytes) SetPeers(peers int) { w.peers = peers }
 
 // Size returns the bytes in flight below which the member admits another write.
 func (w *Bytes) Size() int64 { return w.size }
@@ -82,8 +94,13 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 		return
 	}
 	took := max(now-s.began, time.Microsecond)
+	if !w.held {
+		w.latency.unsaturatedAt = now
+	}
 	w.latency.measure(now, took, max(w.all-s.all, s.bytes), s.bytes)
-	rate := float64(w.committed-s.committed) / took.Seconds()
+	ownBytes := w.committed - s.committed
+	w.peerBytes = w.all - s.all - ownBytes
+	rate := float64(ownBytes) / took.Seconds()
 	switch {
 	case !w.held:
 		w.speed = max(w.speed, rate, assumedSpeed)
@@ -101,7 +118,8 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 func (w *Bytes) resize() {
 	l := &w.latency
 	size := w.speed*l.usual().Seconds() + min(w.speed, 3*l.rate)*l.forDisks().Seconds()
-	w.size = min(bytesMin+int64(size), w.most)
+	least := w.peerBytes / int64(peerRatio*max(w.peers, 1))
+	w.size = min(max(bytesMin+int64(size), least), w.most)
 }
 
 // Wait reports whether the member must wait before it admits more, and for how long if no commit is needed.

@@ -20,10 +20,13 @@ type latency struct {
 	quiet        int // the length of that run
 	known        bool
 
-	// stall is the longest recent stall that had a predecessor, and counts until the time expires.
+	// stall is the weighted length of the longest recent stall, and counts until the time expires.
 	stall, expires time.Duration
-	// previous is the last stall, which counts as a predecessor until the time forgotten.
-	previous, forgotten time.Duration
+	// previous is the length of the last stall, and weight is that stall's weight, from 0 to 1 (see stalled).
+	previous time.Duration
+	weight   float64
+	// unsaturatedAt is the end of the last sample during which no write had to wait.
+	unsaturatedAt time.Duration
 }
 
 const (
@@ -38,8 +41,11 @@ const (
 	slowWriteRate = 4 << 20
 	// stallMin keeps the scheduling of a busy machine from counting.
 	stallMin = 25 * time.Millisecond
-	// stallHold is the number of its own lengths for which a stall counts.
+	// stallHold is the number of its weighted lengths for which a stall counts.
 	stallHold = 24
+	// weightGrowth is the factor by which back-to-back stalls raise their weight, beginning at weightMin.
+	weightGrowth = 4
+	weightMin    = 1.0 / 128
 	// writesMax limits a WAL write, as a multiple of a sync. A disk that syncs for an eighth of its time is nearly saturated.
 	writesMax = 8
 	// forDisksMax keeps a full window well below the timeout of a request.
@@ -95,15 +101,22 @@ func (l *latency) measureBase(took time.Duration, quiet bool) {
 	}
 }
 
-// stalled records a stall. A single stall doesn't enlarge the window.
+// stalled records a stall. A larger window helps only if stalls go on, and otherwise lets a saturating client delay every
+// client. The weight of stalls therefore starts low, and grows only while stalls take more than 1/weightGrowth of the
+// time. The time before the expiry doesn't count, because a larger window avoids or hides stalls.
+//
+// A load that fitted the window until the stalls began builds no lasting queue, but would time out while the weight grows.
+// Under such a load, the weight rises in one step.
 func (l *latency) stalled(now, took time.Duration) {
-	if now < l.forgotten {
-		repeated := min(took, l.previous)
-		l.stall = max(l.stall, repeated)
-		l.expires = max(l.expires, now+stallHold*repeated)
+	growth := weightGrowth * ratio(took, max(now-l.expires, took))
+	l.weight = min(max(l.weight, weightMin)*growth, 1)
+	if growth > 1 && now-l.unsaturatedAt <= weightGrowth*took {
+		l.weight = 1
 	}
+	weighted := times(min(took, l.previous), l.weight)
+	l.stall = max(l.stall, weighted)
+	l.expires = max(l.expires, now+stallHold*weighted)
 	l.previous = took
-	l.forgotten = max(now, l.expires) + 8*took
 }
 
 // usual returns the latency of a full window on fast disks. Under group commit, a write also waits for the preceding commit.

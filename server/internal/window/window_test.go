@@ -63,6 +63,22 @@ func TestLostSampleMeasuresNothing(t *testing.T) {
 	}
 }
 
+// Each sample waits for a second behind 16 MiB of the peers' writes, which is far beyond this member's target.
+func TestPeersQueueLeavesAShare(t *testing.T) {
+	for peers, want := range map[int]int64{2: 2 << 20, 8: 512 << 10} {
+		w := NewBytes(32 << 20)
+		w.SetPeers(peers)
+		for now := time.Duration(0); now < 10*time.Second; now += time.Second {
+			w.Admitted(now, 1000)
+			w.Held()
+			w.Committed(now+time.Second, 1000, 1000+16<<20)
+		}
+		if w.Size() != want {
+			t.Errorf("beside %d peers, the window has %d bytes, want %d", peers, w.Size(), want)
+		}
+	}
+}
+
 func TestPauseTakesSlack(t *testing.T) {
 	var w Cost
 	w.Applied(Report{All: time.Millisecond, Own: time.Millisecond})

@@ -63,3 +63,58 @@ func TestElectionsLeaveNoQueue(t *testing.T) {
 	r.Run(5 * time.Second) // the former leader catches up in a ninth of the time
 	r.expectShortQueue(200 * ms)
 }
+
+// stallDisks makes all disks stall together. Larger batches can't avoid such stalls.
+func (r *run) stallDisks(count int, length, period time.Duration) {
+	began := r.Now
+	for _, m := range r.Members {
+		m.Sync = func(now time.Duration, bytes int64) time.Duration {
+			took := r.options.Sync + perKiB(diskKiB, bytes)
+			if since := now - began; since < time.Duration(count)*period {
+				took += max(length-since%period, 0)
+			}
+			return took
+		}
+	}
+}
+
+func TestOccasionalStallsLeaveNoQueue(t *testing.T) {
+	for name, stalls := range map[string]struct {
+		count          int
+		length, period time.Duration
+	}{
+		"two stalls":            {2, 300 * ms, time.Second},
+		"two adjacent stalls":   {2, 300 * ms, 350 * ms},
+		"a seventh of the time": {8, 100 * ms, 700 * ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRun(t, row{}, atAll)
+			r.addBystanders()
+			largePuts(r)()
+			r.Run(time.Second)
+			r.stallDisks(stalls.count, stalls.length, stalls.period)
+			r.Run(time.Duration(stalls.count) * stalls.period)
+			r.expectShortQueue(150 * ms)
+			if r.failed > 0 {
+				t.Errorf("%d puts of the busy client have failed", r.failed)
+			}
+		})
+	}
+}
+
+// The leader's commits are the fastest, so its window is the first to grow after a stall.
+func TestStallLeavesFollowersAShare(t *testing.T) {
+	r := &trial{run: newRun(t, row{}, atAll), end: patience, records: make([]record, 3)}
+	for member := range r.Members {
+		r.startClient(member, load{member: member, command: command{bytes: 256 << 10}, callers: 20})
+	}
+	r.Run(500 * ms)
+	r.stallDisks(1, 300*ms, time.Second)
+	r.Run(4 * time.Second)
+	leader := len(r.records[0].took)
+	for _, follower := range r.records[1:] {
+		if puts := len(follower.took); puts < leader/4 {
+			t.Errorf("a follower has completed %d puts, and the leader %d", puts, leader)
+		}
+	}
+}

@@ -48,6 +48,10 @@ func TestKnownLoads(t *testing.T) {
 			members: 1, slowness: 1, phases: near(diskKind{fast: 600 * ms}),
 			clients: []load{{command: command{bytes: 30_000}, rate: 100, burst: 1}},
 		},
+		"syncs that become slow": {
+			members: 3, slowness: 1, phases: append(near(diskKind{fast: ms}), near(diskKind{fast: 600 * ms})...),
+			clients: []load{{member: 2, command: command{bytes: 30_000}, rate: 100, burst: 1}},
+		},
 		"long sorts at the leader": {
 			members: 3, slowness: 12, phases: near(diskKind{fast: ms}),
 			clients: []load{{command: command{comparisons: 50, sorts: true}, callers: 1}, {member: 2, command: command{bytes: 50_000}, rate: 50, burst: 1}},
