@@ -13,14 +13,15 @@ import "time"
 // throughput among them.
 //
 // After stalls, one member can keep the queue above its peers' targets. Their speed then falls without shortening that
-// queue. A window is therefore at least a quarter of the mean that the peers have in flight.
+// queue. A window therefore allows at least a quarter of the peers' mean throughput.
 type Bytes struct {
 	size, most int64
 	speed      float64 // bytes per second
 	latency    latency
 
 	peers     int
-	peerBytes int64 // of all peers, committed during the last sample's flight
+	peerBytes int64   // of all peers, committed during the last sample's flight
+	peak      float64 // the highest rate of a sample, which this member's upload must have carried
 
 	// admitted and committed count this member's bytes. all counts the committed bytes of all members.
 	admitted, committed, all int64
@@ -44,7 +45,7 @@ const (
 	// assumedSpeed holds while no write waits. A low rate then only shows that the clients send little.
 	assumedSpeed = 48 << 20
 	// peerRatio limits how much smaller a window is than the peers' mean. With a ratio near 1, the windows couldn't shrink
-	// together, and a member with a slow upload would admit more than its link can carry.
+	// together.
 	peerRatio = 4
 )
 
@@ -101,6 +102,10 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 	ownBytes := w.committed - s.committed
 	w.peerBytes = w.all - s.all - ownBytes
 	rate := float64(ownBytes) / took.Seconds()
+	w.peak = max(w.peak, rate)
+	if took > forDisksMax { // no peer aims at such a queue, so the upload may have become slow
+		w.peak = rate
+	}
 	switch {
 	case !w.held:
 		w.speed = max(w.speed, rate, assumedSpeed)
@@ -118,8 +123,14 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 func (w *Bytes) resize() {
 	l := &w.latency
 	size := w.speed*l.usual().Seconds() + min(w.speed, 3*l.rate)*l.forDisks().Seconds()
-	least := w.peerBytes / int64(peerRatio*max(w.peers, 1))
-	w.size = min(max(bytesMin+int64(size), least), w.most)
+	w.size = min(max(bytesMin+int64(size), w.least()), w.most)
+}
+
+// least returns the size that keeps this member's share. If the queue is on this member's own upload, more bytes only
+// lengthen that queue, so the share stays below the upload's demonstrated speed.
+func (w *Bytes) least() int64 {
+	share := w.peerBytes / int64(peerRatio*max(w.peers, 1))
+	return min(share, int64(w.peak/2*w.latency.last.Seconds()))
 }
 
 // Wait reports whether the member must wait before it admits more, and for how long if no commit is needed.

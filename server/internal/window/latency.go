@@ -22,9 +22,9 @@ type latency struct {
 
 	// stall is the weighted length of the longest recent stall, and counts until the time expires.
 	stall, expires time.Duration
-	// previous is the length of the last stall, and weight is that stall's weight, from 0 to 1 (see stalled).
-	previous time.Duration
-	weight   float64
+	// The last stall had the length previous, ended at previousAt, and has a weight from 0 to 1.
+	previous, previousAt time.Duration
+	weight               float64
 	// unsaturatedAt is the end of the last sample during which no write had to wait.
 	unsaturatedAt time.Duration
 }
@@ -101,22 +101,31 @@ func (l *latency) measureBase(took time.Duration, quiet bool) {
 	}
 }
 
-// stalled records a stall. A larger window helps only if stalls go on, and otherwise lets a saturating client delay every
-// client. The weight of stalls therefore starts low, and grows only while stalls take more than 1/weightGrowth of the
-// time. The time before the expiry doesn't count, because a larger window avoids or hides stalls.
-//
-// A load that fitted the window until the stalls began builds no lasting queue, but would time out while the weight grows.
-// Under such a load, the weight rises in one step.
+// stalled records a stall. A single stall doesn't enlarge the window.
 func (l *latency) stalled(now, took time.Duration) {
-	growth := weightGrowth * ratio(took, max(now-l.expires, took))
-	l.weight = min(max(l.weight, weightMin)*growth, 1)
-	if growth > 1 && now-l.unsaturatedAt <= weightGrowth*took {
-		l.weight = 1
-	}
+	l.weight = l.nextWeight(now, took)
 	weighted := times(min(took, l.previous), l.weight)
 	l.stall = max(l.stall, weighted)
 	l.expires = max(l.expires, now+stallHold*weighted)
 	l.previous = took
+	l.previousAt = now
+}
+
+// nextWeight returns the weight of a stall. A larger window helps only if stalls go on, and otherwise lets a saturating
+// client delay every client. The weight therefore grows only while stalls take more than 1/weightGrowth of the time.
+func (l *latency) nextWeight(now, took time.Duration) float64 {
+	since := l.previousAt
+	if now-took >= l.expires {
+		since = l.expires // until then, the larger window may have avoided or hidden stalls
+	}
+	growth := weightGrowth * ratio(took, max(now-since, took))
+	switch {
+	case l.unsaturatedAt == now: // the window has sufficed
+		growth = min(growth, 1)
+	case growth > 1 && now-l.unsaturatedAt <= weightGrowth*took:
+		return 1 // the window sufficed until the stalls began, and such a load would time out while the weight grows
+	}
+	return min(max(l.weight, weightMin)*growth, 1)
 }
 
 // usual returns the latency of a full window on fast disks. Under group commit, a write also waits for the preceding commit.

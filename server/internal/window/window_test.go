@@ -63,19 +63,41 @@ func TestLostSampleMeasuresNothing(t *testing.T) {
 	}
 }
 
-// Each sample waits for a second behind 16 MiB of the peers' writes, which is far beyond this member's target.
+// The first sample shows the upload's speed. The other samples wait far beyond the target, beside 16 MiB of the peers.
 func TestPeersQueueLeavesAShare(t *testing.T) {
-	for peers, want := range map[int]int64{2: 2 << 20, 8: 512 << 10} {
+	for name, tt := range map[string]struct {
+		peers        int
+		first, later time.Duration
+		wantKiB      int64
+	}{
+		"two peers":             {2, time.Millisecond, time.Second, 2048},
+		"eight peers":           {8, time.Millisecond, time.Second, 512},
+		"a slow upload":         {2, 100 * time.Millisecond, time.Second, 1280},
+		"an upload that slowed": {2, time.Millisecond, 2 * time.Second, 128},
+	} {
 		w := NewBytes(32 << 20)
-		w.SetPeers(peers)
-		for now := time.Duration(0); now < 10*time.Second; now += time.Second {
-			w.Admitted(now, 1000)
+		w.SetPeers(tt.peers)
+		w.Admitted(0, 256<<10)
+		w.Committed(tt.first, 256<<10, 256<<10)
+		for now := time.Second; now < time.Minute; now += tt.later {
+			w.Admitted(now, 100)
 			w.Held()
-			w.Committed(now+time.Second, 1000, 1000+16<<20)
+			w.Committed(now+tt.later, 100, 100+16<<20)
 		}
-		if w.Size() != want {
-			t.Errorf("beside %d peers, the window has %d bytes, want %d", peers, w.Size(), want)
+		if got := w.Size() >> 10; got != tt.wantKiB {
+			t.Errorf("%s: the window has %d KiB, want %d", name, got, tt.wantKiB)
 		}
+	}
+}
+
+func TestRareStallsLoseTheirWeight(t *testing.T) {
+	const stall = 200 * time.Millisecond
+	l := latency{previous: stall, weight: 1}
+	for now := stall; now < time.Minute; now += 15 * stall {
+		l.stalled(now, stall)
+	}
+	if l.weight > weightMin {
+		t.Errorf("the weight is %.2f after stalls that took a fifteenth of the time", l.weight)
 	}
 }
 

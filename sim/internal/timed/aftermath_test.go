@@ -118,3 +118,12 @@ func TestStallLeavesFollowersAShare(t *testing.T) {
 		}
 	}
 }
+
+func TestStallsUnderLightLoadLeaveNoQueue(t *testing.T) {
+	r := newRun(t, row{}, atLeader)
+	r.addBystanders()
+	r.stallDisks(6, 300*ms, 500*ms)
+	r.Run(3 * time.Second)
+	largePuts(r)()
+	r.expectShortQueue(150 * ms)
+}

@@ -87,6 +87,17 @@ func TestCatchUpStopsNoConnection(t *testing.T) {
 	}
 }
 
+// A follower's share of the leader's throughput would be more than its upload can carry.
+func TestSlowUploadBuildsNoQueue(t *testing.T) {
+	r := &trial{run: newRun(t, row{}, atLeader), end: patience, records: make([]record, 2)}
+	r.lastFollower().UploadKiB = 20 * peerKiB
+	r.addBystanders()
+	r.startClient(0, load{member: 0, command: command{bytes: 100_000}, callers: 20})
+	r.startClient(1, load{member: 2, command: command{bytes: 50_000}, callers: 150})
+	r.Run(3 * time.Second)
+	r.expectShortQueue(200 * ms)
+}
+
 // meetsRules fails the test for any new error. Most runs are too short to settle a miss of a latency or a throughput, so
 // such a case is judged by a longer run.
 func meetsRules(t *testing.T, c *loadCase) bool {

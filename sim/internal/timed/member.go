@@ -21,6 +21,8 @@ type Member struct {
 	Sync func(now time.Duration, bytes int64) time.Duration
 	// RoundTrip and LinkKiB, the time to send a KiB, describe the member's links. The slower end of a link counts.
 	RoundTrip, LinkKiB time.Duration
+	// UploadKiB, if longer than LinkKiB, is the time of each KiB that this member sends.
+	UploadKiB time.Duration
 
 	config       replica.Config
 	stopped      bool
@@ -203,7 +205,7 @@ func (m *Member) send(to *Member, frame []byte) {
 		return
 	}
 	size := int64(len(frame))
-	sent := m.c.Now + m.links[to.id-1].pass(m.c.Now, perKiB(max(m.LinkKiB, to.LinkKiB), size))
+	sent := m.c.Now + m.links[to.id-1].pass(m.c.Now, perKiB(max(m.UploadKiB, m.LinkKiB, to.LinkKiB), size))
 	arrival := &m.arrivals[to.id-1]
 	*arrival = max(*arrival, sent+max(m.RoundTrip, to.RoundTrip)/2)
 	m.c.After(*arrival-m.c.Now, func() {
