@@ -111,7 +111,7 @@ func (l *latency) stalled(now, took time.Duration) {
 	l.previousAt = now
 }
 
-// nextWeight returns the weight of a stall. A larger window helps only if stalls go on, and otherwise lets a saturating
+// nextWeight returns the weight of a stall. A larger window helps only if stalls recur, and otherwise lets a saturating
 // client delay every client. The weight therefore grows only while stalls take more than 1/weightGrowth of the time.
 func (l *latency) nextWeight(now, took time.Duration) float64 {
 	since := l.previousAt
