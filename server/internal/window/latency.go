@@ -14,8 +14,9 @@ type latency struct {
 	// than a short sample, so stalls hardly lower the mean.
 	rate float64
 
-	// base is the latency without a queue. Any sample can lower the base. A run of quiet samples, without a lower sample
-	// among them, raises the base to the lowest of those samples.
+	// base is the latency without a queue. Any sample can lower the base. A run of quiet samples raises the base to the
+	// lowest sample since the run began. A sample above quietRate ends the run: a saturated machine delays some samples at
+	// random, and those samples look quiet.
 	base, lowest time.Duration
 	quiet        int // the length of that run
 	known        bool
@@ -35,6 +36,9 @@ const (
 	quietBytes = 10 * bytesMin
 	quietRate  = 16 << 20
 	quietRun   = 4
+	// quietRatio is the multiple of the target from which quietBytes doesn't apply. A member that mistakes a peer's queue for
+	// the base doubles that queue. The peer must not make the same mistake in turn, so the ratio is well above 2.
+	quietRatio = 4
 	// A sample has stalled if its rate is at most 1/stallRatio of the mean.
 	stallRatio = 4
 	// slowWriteRate is below the bandwidth of any disk, in bytes per second.
@@ -57,7 +61,7 @@ func (l *latency) measure(now, took time.Duration, bytes, own int64) {
 	rate := float64(bytes) / took.Seconds()
 	l.last = took
 	l.rate += (rate - l.rate) / 8
-	l.measureBase(took, l.isQuiet(took, bytes-own))
+	l.measureBase(took, bytes-own)
 	if now >= l.expires {
 		l.stall = 0
 	}
@@ -76,17 +80,24 @@ func (l *latency) written(took time.Duration, bytes int64) {
 	}
 }
 
-// isQuiet reports whether a sample has met no queue, given the bytes of the other writes in its flight. Under load that
-// needs a window that has shrunk in vain: the sample is still far too late.
+// isQuiet reports whether a sample below quietRate has met no queue. Under load that needs a window that has shrunk in
+// vain: the sample is still far too late.
 func (l *latency) isQuiet(took time.Duration, others int64) bool {
-	few := others <= min(quietBytes, int64(quietRate*took.Seconds()))
-	return few && (others <= bytesMin/2 || took > l.usual()*3/2)
+	if others > quietBytes { // during a long round trip, even a moderate load commits many bytes
+		return took > quietRatio*l.target()
+	}
+	return others <= bytesMin/2 || took > l.usual()*3/2
 }
 
-func (l *latency) measureBase(took time.Duration, quiet bool) {
+// measureBase records a sample, given the bytes of the other writes in its flight.
+func (l *latency) measureBase(took time.Duration, others int64) {
 	l.base = min(l.base, took)
 	l.lowest = min(l.lowest, took)
-	if !quiet {
+	if float64(others) > quietRate*took.Seconds() {
+		l.quiet = 0
+		return
+	}
+	if !l.isQuiet(took, others) {
 		return
 	}
 	if l.quiet == 0 {

@@ -63,15 +63,15 @@ func TestLostSampleMeasuresNothing(t *testing.T) {
 	}
 }
 
-// The first sample shows the upload's speed. The other samples wait far beyond the target, beside 16 MiB of the peers.
+// The first sample shows the upload's speed. The other samples wait far beyond the target, beside 64 MiB of the peers.
 func TestPeersQueueLeavesAShare(t *testing.T) {
 	for name, tt := range map[string]struct {
 		peers        int
 		first, later time.Duration
 		wantKiB      int64
 	}{
-		"two peers":             {2, time.Millisecond, time.Second, 2048},
-		"eight peers":           {8, time.Millisecond, time.Second, 512},
+		"two peers":             {2, time.Millisecond, time.Second, 8192},
+		"eight peers":           {8, time.Millisecond, time.Second, 2048},
 		"a slow upload":         {2, 100 * time.Millisecond, time.Second, 1280},
 		"an upload that slowed": {2, time.Millisecond, 2 * time.Second, 128},
 	} {
@@ -82,7 +82,7 @@ func TestPeersQueueLeavesAShare(t *testing.T) {
 		for now := time.Second; now < time.Minute; now += tt.later {
 			w.Admitted(now, 100)
 			w.Held()
-			w.Committed(now+tt.later, 100, 100+16<<20)
+			w.Committed(now+tt.later, 100, 100+64<<20)
 		}
 		if got := w.Size() >> 10; got != tt.wantKiB {
 			t.Errorf("%s: the window has %d KiB, want %d", name, got, tt.wantKiB)
@@ -98,6 +98,39 @@ func TestRareStallsLoseTheirWeight(t *testing.T) {
 	}
 	if l.weight > weightMin {
 		t.Errorf("the weight is %.2f after stalls that took a fifteenth of the time", l.weight)
+	}
+}
+
+// On a saturated machine, every other sample waits for the CPU while few bytes are committed.
+func TestScatteredQuietSamplesKeepTheBase(t *testing.T) {
+	const idle, queued, delayed = time.Millisecond, 20 * time.Millisecond, 60 * time.Millisecond
+	var l latency
+	l.measure(0, idle, 100, 100)
+	for range 100 {
+		l.measure(0, queued, 2<<20, 100)
+		l.measure(0, delayed, 512<<10, 100)
+	}
+	if l.base != idle {
+		t.Errorf("scattered samples have raised the base latency to %v", l.base)
+	}
+	for range quietRun {
+		l.measure(0, delayed, 512<<10, 100)
+	}
+	if l.base != delayed {
+		t.Errorf("the base latency is %v after a run of samples of %v", l.base, delayed)
+	}
+}
+
+// A queue of twice the target may belong to a peer that has mistaken this member's queue for the base.
+func TestPeersDoNotRaiseTheBaseInTurn(t *testing.T) {
+	const base = 200 * time.Millisecond
+	var l latency
+	l.measure(0, base, 100, 100)
+	for range 100 {
+		l.measure(0, 2*l.usual()+queue, 4<<20, 100)
+	}
+	if l.base != base {
+		t.Errorf("a peer's queue has raised the base latency to %v", l.base)
 	}
 }
 

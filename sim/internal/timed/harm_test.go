@@ -98,6 +98,29 @@ func TestSlowUploadBuildsNoQueue(t *testing.T) {
 	r.expectShortQueue(200 * ms)
 }
 
+// The leader learns the new latency first. Its clients' bytes must not keep a follower from learning that latency too.
+func TestLongerRoundTripStopsNoFollower(t *testing.T) {
+	for name, busy := range map[string]load{
+		"bursts":     {command: command{bytes: 100_000}, rate: 50, burst: 20},
+		"large puts": {command: command{bytes: 1400_000}, rate: 3, burst: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			near := conditions{disk: diskKind{fast: ms}, roundTrip: ms / 5, linkKiB: peerKiB}
+			far := near
+			far.roundTrip = 200 * ms
+			c := &loadCase{
+				seed: 1, members: 3, slowness: 1, phases: []conditions{near, far},
+				clients: []load{busy, {member: 2, command: command{bytes: 30_000}, rate: 100, burst: 1}},
+			}
+			r := c.try(t, variant{admission: true, length: 2, load: 1})
+			follower := r.records[1]
+			if p90 := follower.percentile(90, r.end-r.phase/4, r.end); follower.failed > 0 || p90 > time.Second {
+				t.Errorf("%d puts at the follower have failed, and the last puts have a p90 of %v", follower.failed, p90)
+			}
+		})
+	}
+}
+
 // meetsRules fails the test for any new error. Most runs are too short to settle a miss of a latency or a throughput, so
 // such a case is judged by a longer run.
 func meetsRules(t *testing.T, c *loadCase) bool {
