@@ -312,7 +312,7 @@ sim-networks: build ## simulate every graph of who can dial whom among three and
 	$(BIN)/holdfast sim operators --networks --seeds $(SEEDS)
 
 admission: ## simulate CASES=100 drawn loads from SEED=1, with and without admission
-	$(TEST) -timeout 0 ./sim/internal/timed -v -run TestAdmissionDoesNoHarm -seed $(SEED) -seeds $(or $(CASES),100) | \
+	GOMEMLIMIT=$${GOMEMLIMIT:-14GiB} $(TEST) -timeout 0 ./sim/internal/timed -v -run TestAdmissionDoesNoHarm -seed $(SEED) -seeds $(or $(CASES),100) | \
 	  grep -Ev '^=== |--- PASS'; exit $${PIPESTATUS[0]}
 
 experiments: ## regenerate the plots and tables of docs/lab/experiments.md
