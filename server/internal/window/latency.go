@@ -15,7 +15,7 @@ type latency struct {
 	rate float64
 
 	// base is the latency without a queue. Any sample can lower the base. A run of quiet samples raises the base to the
-	// lowest sample since the run began. A sample above quietRate ends the run: a saturated machine delays some samples at
+	// lowest sample since the run began. A sample above busyRate ends the run: a saturated machine delays some samples at
 	// random, and those samples look quiet.
 	base, lowest time.Duration
 	quiet        int // the length of that run
@@ -36,6 +36,8 @@ const (
 	quietBytes = 10 * bytesMin
 	quietRate  = 16 << 20
 	quietRun   = 4
+	// busyRate is well above quietRate, so that a load near quietRate can complete a run on a disk that stalls.
+	busyRate = 2 * quietRate
 	// quietRatio is the multiple of the target from which quietBytes doesn't apply. A member that mistakes a peer's queue for
 	// the base doubles that queue. The peer must not make the same mistake in turn, so the ratio is well above 2.
 	quietRatio = 4
@@ -80,9 +82,12 @@ func (l *latency) written(took time.Duration, bytes int64) {
 	}
 }
 
-// isQuiet reports whether a sample below quietRate has met no queue. Under load that needs a window that has shrunk in
-// vain: the sample is still far too late.
+// isQuiet reports whether a sample has met no queue. Under load that needs a window that has shrunk in vain:
+// the sample is still far too late.
 func (l *latency) isQuiet(took time.Duration, others int64) bool {
+	if float64(others) > quietRate*took.Seconds() {
+		return false
+	}
 	if others > quietBytes { // during a long round trip, even a moderate load commits many bytes
 		return took > quietRatio*l.target()
 	}
@@ -93,9 +98,8 @@ func (l *latency) isQuiet(took time.Duration, others int64) bool {
 func (l *latency) measureBase(took time.Duration, others int64) {
 	l.base = min(l.base, took)
 	l.lowest = min(l.lowest, took)
-	if float64(others) > quietRate*took.Seconds() {
+	if float64(others) > busyRate*took.Seconds() {
 		l.quiet = 0
-		return
 	}
 	if !l.isQuiet(took, others) {
 		return
