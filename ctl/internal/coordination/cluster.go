@@ -142,11 +142,7 @@ func (c *cluster) diagnose(ctx context.Context) {
 	c.diagnosing.Lock()
 	defer c.diagnosing.Unlock()
 	for pause := time.Duration(0); c.started.Load() && sleep(ctx, pause); {
-		var clients []clientv3.Config
-		for _, m := range c.members {
-			clients = append(clients, m.config)
-		}
-		switch err := conn.Unreachable(ctx, clients...); {
+		switch err := conn.Unreachable(ctx, c.clientConfigs()...); {
 		case err == nil: // the cluster is slow or has no quorum
 			c.outage.Store(nil)
 			pause = pollEvery
@@ -156,6 +152,13 @@ func (c *cluster) diagnose(ctx context.Context) {
 			pause = time.Second
 		}
 	}
+}
+
+func (c *cluster) clientConfigs() (configs []clientv3.Config) {
+	for _, m := range c.members {
+		configs = append(configs, m.config)
+	}
+	return configs
 }
 
 func attempt[T any](ctx context.Context, m *member, timeout time.Duration, do request[T]) (value T, err error) {
@@ -172,7 +175,7 @@ func attempt[T any](ctx context.Context, m *member, timeout time.Duration, do re
 func sendFirst[T any](ctx context.Context, c *cluster, do request[T]) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.flags.Timeout)
 	defer cancel()
-	check := c.flags.CheckReloading(ctx, c.config.TLS, c.config.Endpoints)
+	check := c.flags.CheckReloading(ctx, c.clientConfigs()...)
 	defer check.Stop()
 	defer c.started.Store(true)
 	value, err := send(check.Context, c, do)

@@ -50,6 +50,17 @@ func TestEachEndpointKeepsItsScheme(t *testing.T) {
 	f.run("lock l --endpoints https://127.0.0.1:0,http://"+f.Addr(0), "true").exits(0)
 }
 
+// A slow first request starts a check of the endpoints. With the wrong scheme, the check would cancel that request.
+func TestSlowRequestIsCheckedWithEachEndpointsScheme(t *testing.T) {
+	f := start(t, 3)
+	f.Kill(1, 2)
+	p := f.run("lock l --timeout 2s --endpoints https://127.0.0.1:0,http://"+f.Addr(0), "true")
+	p.exits(cli.ExitUnavailable)
+	if output := p.output.String(); !strings.Contains(output, "within 2s") || strings.Contains(output, "without TLS") {
+		t.Errorf("got %q, want a timeout, and no advice about the scheme", output)
+	}
+}
+
 func TestContradictoryFlags(t *testing.T) {
 	for args, text := range map[string]string{
 		"lock l --wait 1 --no-wait -- true": "contradicts",

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -39,16 +40,26 @@ const (
 // CheckEndpoints starts a check. A hasty check doesn't wait for members that report that they are not serving yet.
 // secure is the configuration of the requests. The check ignores newer TLS files, which wouldn't help those requests.
 func (f *Flags) CheckEndpoints(ctx context.Context, secure *tls.Config, endpoints []string, hasty bool) *EndpointCheck {
-	return f.startCheck(ctx, func() *tls.Config { return forScheme(secure, endpoints) }, endpoints, hasty)
+	return f.startCheck(ctx, diagnosesOf(hasty, clientv3.Config{TLS: secure, Endpoints: endpoints}), false)
 }
 
-// CheckReloading is CheckEndpoints for a Reloading client, whose next connection will use the newest TLS files.
-func (f *Flags) CheckReloading(ctx context.Context, secure *tls.Config, endpoints []string) *EndpointCheck {
-	return f.startCheck(ctx, func() *tls.Config { return Transport(secure, endpoints) }, endpoints, false)
+// CheckReloading is CheckEndpoints for Reloading clients, whose next connections will use the newest TLS files.
+func (f *Flags) CheckReloading(ctx context.Context, clients ...clientv3.Config) *EndpointCheck {
+	return f.startCheck(ctx, diagnosesOf(false, clients...), true)
 }
 
-func (f *Flags) startCheck(ctx context.Context, secure func() *tls.Config, endpoints []string, hasty bool) *EndpointCheck {
-	c := &EndpointCheck{hurry: make(chan struct{}), looked: make(chan struct{}), faults: make([]error, len(endpoints))}
+// diagnosesOf returns a diagnosis for each endpoint of the clients. A diagnosis uses TLS if its client does.
+func diagnosesOf(hasty bool, clients ...clientv3.Config) (diagnoses []*Diagnosis) {
+	for _, config := range clients {
+		for _, e := range config.Endpoints {
+			diagnoses = append(diagnoses, &Diagnosis{Endpoint: e, Secure: forScheme(config.TLS, config.Endpoints), Hasty: hasty})
+		}
+	}
+	return diagnoses
+}
+
+func (f *Flags) startCheck(ctx context.Context, diagnoses []*Diagnosis, reloading bool) *EndpointCheck {
+	c := &EndpointCheck{hurry: make(chan struct{}), looked: make(chan struct{}), faults: make([]error, len(diagnoses))}
 	c.Context, c.cancel = context.WithCancelCause(ctx)
 	go func() {
 		defer close(c.looked)
@@ -59,10 +70,11 @@ func (f *Flags) startCheck(ctx context.Context, secure func() *tls.Config, endpo
 		case <-time.After(lookAfter):
 		}
 		var work sync.WaitGroup
-		for i, e := range endpoints {
-			work.Go(func() {
-				c.look(i, &Diagnosis{Endpoint: e, Secure: secure(), Hasty: hasty}, f.dialTimeout)
-			})
+		for i, d := range diagnoses {
+			if reloading {
+				d.Secure = Latest(d.Secure)
+			}
+			work.Go(func() { c.look(i, d, f.dialTimeout) })
 		}
 		work.Wait()
 	}()

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/holdfast-db/holdfast/internal/base/pki"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
@@ -45,7 +47,7 @@ func TestCheckUsesTheTLSFilesOfTheRequest(t *testing.T) {
 		t.Errorf("the request's context has the cause %v, want the fault of the old CA", cause)
 	}
 
-	reloading := new(Flags).CheckReloading(t.Context(), old, []string{server.URL})
+	reloading := new(Flags).CheckReloading(t.Context(), clientv3.Config{TLS: old, Endpoints: []string{server.URL}})
 	defer reloading.Stop()
 	<-reloading.looked
 	if cause := context.Cause(reloading.Context); cause != nil {

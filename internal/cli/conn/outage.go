@@ -40,7 +40,7 @@ func NewOutageLog(w io.Writer) *redial.Reporter {
 // can't reconnect.
 func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages *redial.Reporter) (*Session, error) {
 	config.TLS = Latest(config.TLS)
-	check := f.CheckReloading(ctx, config.TLS, config.Endpoints)
+	check := f.CheckReloading(ctx, config)
 	noteResponse := func() { check.answered.Store(true) }
 	lasting := Reloading(config)
 	lasting.DialOptions = append(slices.Clip(lasting.DialOptions), afterUnaryResponse(noteResponse), afterStreamResponse(noteResponse))
@@ -106,15 +106,11 @@ func ForEndpoint(config clientv3.Config, endpoint string) clientv3.Config {
 func Unreachable(ctx context.Context, clients ...clientv3.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, unreachableAfter)
 	defer cancel()
-	var diagnoses []*Diagnosis
-	for _, config := range clients {
-		for _, e := range config.Endpoints {
-			diagnoses = append(diagnoses, &Diagnosis{Endpoint: e, Secure: Transport(config.TLS, config.Endpoints), Hasty: true})
-		}
-	}
+	diagnoses := diagnosesOf(true, clients...)
 	faults := make([]error, len(diagnoses))
 	var work sync.WaitGroup
 	for i, d := range diagnoses {
+		d.Secure = Latest(d.Secure)
 		work.Go(func() {
 			if faults[i] = d.Try(ctx); faults[i] == nil {
 				cancel()
