@@ -261,8 +261,9 @@ func (t *turns) forgetInFlight() {
 
 // tickTurns fails the waiting writes that can't succeed any more, and keeps lost writes from blocking the lanes. It also
 // moves overdue flows to the front: beside many busy flows, a long command's turn would come after its deadline.
-func (c *Core) tickTurns() {
+func (c *Core) tickTurns(passed uint64) {
 	t := &c.turns
+	t.bytesWindow.Suspended(time.Duration(passed-1) * time.Duration(c.cfg.TickMicros) * time.Microsecond)
 	patience, unapplied := c.readRetryTicks(), c.lag.unapplied
 	upToDate := len(unapplied) == 0 || c.now-unapplied[0].tick <= patience/4
 	blocked := t.count > 0 && t.main.cost.get() > 0 && c.now-t.movedAt >= patience

@@ -26,7 +26,8 @@ type Bytes struct {
 	// admitted and committed count this member's bytes. all counts the committed bytes of all members.
 	admitted, committed, all int64
 	sample                   sample
-	held                     bool // a write has waited since the last sample
+	// Since the last sample, a write has waited for any reason (held), or for this window (full).
+	held, full bool
 
 	// burst is the number of bytes that have been admitted since burstAt (see Wait).
 	burst   int64
@@ -80,6 +81,9 @@ func (w *Bytes) Held() { w.held = true }
 // Written records the duration and size of a WAL write.
 func (w *Bytes) Written(took time.Duration, bytes int64) { w.latency.written(took, bytes) }
 
+// Suspended records that the member's process hasn't run for the given time.
+func (w *Bytes) Suspended(d time.Duration) { w.latency.suspended = max(w.latency.suspended, d) }
+
 // Lost records that bytes have left the window without a commit. The sample may be among those bytes.
 func (w *Bytes) Lost(bytes int64) {
 	w.committed += bytes
@@ -109,12 +113,13 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 	switch {
 	case !w.held:
 		w.speed = max(w.speed, rate, assumedSpeed)
-	case took > w.latency.target():
+	case w.full && took > w.latency.target(): // otherwise the rate says nothing about this window
 		w.speed = max(w.speed/4, rate)
 	default:
 		w.speed = max(w.speed, rate)
 	}
 	w.held = false
+	w.full = false
 	w.sample = sample{}
 	w.resize()
 }
@@ -139,6 +144,7 @@ func (w *Bytes) least() int64 {
 // together. Writes are therefore admitted in eighths of the window, a quarter faster than a window is committed.
 func (w *Bytes) Wait(now time.Duration, inFlight int64) (wait bool, pause time.Duration) {
 	if inFlight >= w.size {
+		w.full = true
 		return true, 0
 	}
 	if inFlight > 0 && w.burst < max(w.size/8, bytesMin) {
@@ -148,6 +154,7 @@ func (w *Bytes) Wait(now time.Duration, inFlight int64) (wait bool, pause time.D
 	spacing = min(spacing, w.latency.last) // a write may be larger than the window
 	pause = w.burstAt + spacing - now
 	if inFlight > 0 && pause >= time.Microsecond {
+		w.full = true
 		return true, pause
 	}
 	w.BeginBurst(now)

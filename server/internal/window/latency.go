@@ -10,6 +10,8 @@ type latency struct {
 	write, sync time.Duration
 	// slowWrite is the longest WAL write since the last sample whose bytes can't explain its duration.
 	slowWrite time.Duration
+	// suspended is the longest time since the last sample for which the member's process hasn't run.
+	suspended time.Duration
 	// rate is the mean of the last few samples' rates, in bytes per second of all members. A long sample counts no more
 	// than a short sample, so stalls hardly lower the mean.
 	rate float64
@@ -67,12 +69,22 @@ func (l *latency) measure(now, took time.Duration, bytes, own int64) {
 	if now >= l.expires {
 		l.stall = 0
 	}
-	// Other members' bytes can hide a stall from the rate. The member's own disk is then the evidence.
-	long := stallMin + 2*l.base
-	if took >= long && (rate*stallRatio <= l.rate || l.slowWrite >= max(long, took/3)) {
+	if l.isStall(took, rate) {
 		l.stalled(now, took)
 	}
 	l.slowWrite = 0
+	l.suspended = 0
+}
+
+// isStall reports whether a sample has met a stall, during which a larger window would have collected a larger batch.
+// A suspended process collects nothing.
+func (l *latency) isStall(took time.Duration, rate float64) bool {
+	long := stallMin + 2*l.base
+	if took < long || l.suspended >= max(stallMin, took/3) {
+		return false
+	}
+	// Other members' bytes can hide a stall from the rate. The member's own disk is then the evidence.
+	return rate*stallRatio <= l.rate || l.slowWrite >= max(long, took/3)
 }
 
 func (l *latency) written(took time.Duration, bytes int64) {

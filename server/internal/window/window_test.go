@@ -81,6 +81,7 @@ func TestPeersQueueLeavesAShare(t *testing.T) {
 		w.Committed(tt.first, 256<<10, 256<<10)
 		for now := time.Second; now < time.Minute; now += tt.later {
 			w.Admitted(now, 100)
+			w.Wait(now, w.Size())
 			w.Held()
 			w.Committed(now+tt.later, 100, 100+64<<20)
 		}

@@ -102,6 +102,20 @@ func TestOccasionalStallsLeaveNoQueue(t *testing.T) {
 	}
 }
 
+func TestSuspensionsLeaveNoQueue(t *testing.T) {
+	r := newRun(t, row{}, atAll)
+	r.addBystanders()
+	largePuts(r)()
+	r.Run(time.Second)
+	for range 10 {
+		for _, m := range r.Members {
+			m.Suspend(200 * ms)
+		}
+		r.Run(500 * ms)
+	}
+	r.expectShortQueue(150 * ms)
+}
+
 // The leader's commits are the fastest, so its window is the first to grow after a stall.
 func TestStallLeavesFollowersAShare(t *testing.T) {
 	r := &trial{run: newRun(t, row{}, atAll), end: patience, records: make([]record, 3)}

@@ -121,6 +121,29 @@ func TestLongerRoundTripStopsNoFollower(t *testing.T) {
 	}
 }
 
+// After the rise, the cost window holds a few writes until its slack has grown. The byte window must not shrink meanwhile.
+func TestLongerRoundTripBetweenSitesSlowsNoFollower(t *testing.T) {
+	for _, trip := range []struct{ before, after time.Duration }{{30 * ms, 200 * ms}, {75 * ms, 200 * ms}, {60 * ms, 300 * ms}} {
+		t.Run(trip.before.String(), func(t *testing.T) {
+			near := conditions{disk: diskKind{fast: ms}, roundTrip: trip.before, linkKiB: peerKiB}
+			far := near
+			far.roundTrip = trip.after
+			c := &loadCase{
+				seed: 1, members: 3, slowness: 1, phases: []conditions{near, far},
+				clients: []load{
+					{command: command{bytes: 100_000}, rate: 50, burst: 1},
+					{member: 2, command: command{bytes: 30_000}, rate: 200, burst: 1},
+				},
+			}
+			r := c.try(t, variant{admission: true, length: 2, load: 1})
+			follower := r.records[1]
+			if p90 := follower.percentile(90, r.end-r.phase, r.end); follower.failed > 0 || p90 > 3*trip.after {
+				t.Errorf("%d puts at the follower have failed, and the p90 after the rise is %v", follower.failed, p90)
+			}
+		})
+	}
+}
+
 // meetsRules fails the test for any new error. Most runs are too short to settle a miss of a latency or a throughput, so
 // such a case is judged by a longer run.
 func meetsRules(t *testing.T, c *loadCase) bool {

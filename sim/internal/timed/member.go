@@ -26,6 +26,7 @@ type Member struct {
 
 	config       replica.Config
 	stopped      bool
+	suspended    bool
 	boot         int              // counts the stops; a step, timer or job of an earlier boot has no effect
 	unsynced     map[string]int64 // the bytes of each file
 	arrivals     []time.Duration  // of the last frame to each member
@@ -80,6 +81,17 @@ func (m *Member) Start() {
 	m.Connect()
 }
 
+// Suspend keeps the member's actors from starting a turn for the given time, as SIGSTOP or a CPU quota does.
+func (m *Member) Suspend(d time.Duration) {
+	m.suspended = true
+	m.c.After(d, func() {
+		m.suspended = false
+		for id := range m.actors {
+			m.wake(replica.ActorID(id))
+		}
+	})
+}
+
 // untilStop returns a function that calls f, unless the member has been stopped in the meantime.
 func (m *Member) untilStop(f func()) func() {
 	boot := m.boot
@@ -121,7 +133,7 @@ func (m *Member) post(ev replica.Event) {
 // wake schedules a turn if the actor is idle and has input.
 func (m *Member) wake(id replica.ActorID) {
 	a := &m.actors[id]
-	if m.stopped || a.running || len(a.queue) == 0 && a.ticks == 0 && (id != replica.ToCore || len(m.requests) == 0) {
+	if m.stopped || m.suspended || a.running || len(a.queue) == 0 && a.ticks == 0 && (id != replica.ToCore || len(m.requests) == 0) {
 		return
 	}
 	a.running = true
