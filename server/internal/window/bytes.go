@@ -72,6 +72,7 @@ func (w *Bytes) Admitted(now time.Duration, bytes int64) {
 	w.burst += bytes
 	if w.sample.bytes == 0 {
 		w.sample = sample{bytes: bytes, began: now, admitted: w.admitted, committed: w.committed, all: w.all}
+		w.latency.suspended = 0
 	}
 }
 
@@ -82,7 +83,7 @@ func (w *Bytes) Held() { w.held = true }
 func (w *Bytes) Written(took time.Duration, bytes int64) { w.latency.written(took, bytes) }
 
 // Suspended records that the member's process hasn't run for the given time.
-func (w *Bytes) Suspended(d time.Duration) { w.latency.suspended = max(w.latency.suspended, d) }
+func (w *Bytes) Suspended(d time.Duration) { w.latency.suspended += d }
 
 // Lost records that bytes have left the window without a commit. The sample may be among those bytes.
 func (w *Bytes) Lost(bytes int64) {
@@ -113,7 +114,7 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 	switch {
 	case !w.held:
 		w.speed = max(w.speed, rate, assumedSpeed)
-	case w.full && took > w.latency.target(): // otherwise the rate says nothing about this window
+	case w.isLate(took):
 		w.speed = max(w.speed/4, rate)
 	default:
 		w.speed = max(w.speed, rate)
@@ -122,6 +123,13 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 	w.full = false
 	w.sample = sample{}
 	w.resize()
+}
+
+// isLate reports whether a sample must shrink the window. Unless the window was full, the rate understates the speed, and
+// a smaller window could starve the member. A far later sample counts anyway, or a window too large to fill would remain.
+func (w *Bytes) isLate(took time.Duration) bool {
+	target := w.latency.target()
+	return w.full && took > target || took > quietRatio*target
 }
 
 // resize trusts only a demonstrated speed for the disks' time, because a slow link would need many seconds for the excess.

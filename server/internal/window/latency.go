@@ -10,11 +10,12 @@ type latency struct {
 	write, sync time.Duration
 	// slowWrite is the longest WAL write since the last sample whose bytes can't explain its duration.
 	slowWrite time.Duration
-	// suspended is the longest time since the last sample for which the member's process hasn't run.
+	// suspended is the part of the sample's flight in which the member's process hasn't run.
 	suspended time.Duration
 	// rate is the mean of the last few samples' rates, in bytes per second of all members. A long sample counts no more
 	// than a short sample, so stalls hardly lower the mean.
 	rate float64
+	slow bool // the last sample's rate was at most 1/stallRatio of that mean
 
 	// base is the latency without a queue. Any sample can lower the base. A run of quiet samples raises the base to the
 	// lowest sample since the run began. A sample above busyRate ends the run: a saturated machine delays some samples at
@@ -69,23 +70,27 @@ func (l *latency) measure(now, took time.Duration, bytes, own int64) {
 	if now >= l.expires {
 		l.stall = 0
 	}
-	if l.isStall(took, rate) {
+	slow := rate*stallRatio <= l.rate
+	if l.isStall(took, slow && !l.slow) { // a rate that stays low is a slower link
 		l.stalled(now, took)
 	}
+	l.slow = slow
 	l.slowWrite = 0
-	l.suspended = 0
 }
 
 // isStall reports whether a sample has met a stall, during which a larger window would have collected a larger batch.
-// A suspended process collects nothing.
-func (l *latency) isStall(took time.Duration, rate float64) bool {
+func (l *latency) isStall(took time.Duration, rateFell bool) bool {
 	long := stallMin + 2*l.base
-	if took < long || l.suspended >= max(stallMin, took/3) {
+	if took < long || l.wasSuspended(took) {
 		return false
 	}
 	// Other members' bytes can hide a stall from the rate. The member's own disk is then the evidence.
-	return rate*stallRatio <= l.rate || l.slowWrite >= max(long, took/3)
+	return rateFell || l.slowWrite >= max(long, took/3)
 }
+
+// wasSuspended reports whether pauses of the process explain much of a sample. A paused process collects no batch, so
+// such a sample must not enlarge the window.
+func (l *latency) wasSuspended(took time.Duration) bool { return l.suspended >= max(stallMin, took/3) }
 
 func (l *latency) written(took time.Duration, bytes int64) {
 	l.write = took
@@ -97,7 +102,7 @@ func (l *latency) written(took time.Duration, bytes int64) {
 // isQuiet reports whether a sample has met no queue. Under load that needs a window that has shrunk in vain:
 // the sample is still far too late.
 func (l *latency) isQuiet(took time.Duration, others int64) bool {
-	if float64(others) > quietRate*took.Seconds() {
+	if float64(others) > quietRate*took.Seconds() || l.wasSuspended(took) {
 		return false
 	}
 	if others > quietBytes { // during a long round trip, even a moderate load commits many bytes

@@ -91,6 +91,35 @@ func TestPeersQueueLeavesAShare(t *testing.T) {
 	}
 }
 
+func TestSuspensionIsNoBaseLatency(t *testing.T) {
+	w := NewBytes(32 << 20)
+	before := w.Size()
+	w.Admitted(0, 100)
+	w.Suspended(100 * time.Millisecond)
+	w.Suspended(100 * time.Millisecond)
+	w.Committed(400*time.Millisecond, 100, 100)
+	if w.Size() != before {
+		t.Errorf("two pauses during the first write have changed the window from %d to %d bytes", before, w.Size())
+	}
+	w.Suspended(time.Second)
+	w.Admitted(2*time.Second, 100)
+	w.Committed(2400*time.Millisecond, 100, 100)
+	if got := w.Base(); got != 400*time.Millisecond {
+		t.Errorf("after a pause between two writes, the base latency is %v, want the second write's 400ms", got)
+	}
+}
+
+func TestFarLateSampleShrinksAWindowThatIsNotFull(t *testing.T) {
+	w := NewBytes(32 << 20)
+	before := w.Size()
+	w.Admitted(0, 100)
+	w.Held()
+	w.Committed(time.Second, 100, 64<<20)
+	if w.Size() >= before/2 {
+		t.Errorf("the window has %d bytes, and had %d", w.Size(), before)
+	}
+}
+
 func TestRareStallsLoseTheirWeight(t *testing.T) {
 	const stall = 200 * time.Millisecond
 	l := latency{previous: stall, weight: 1}

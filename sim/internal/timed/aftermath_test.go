@@ -116,6 +116,18 @@ func TestSuspensionsLeaveNoQueue(t *testing.T) {
 	r.expectShortQueue(150 * ms)
 }
 
+// The queue on a slower link must not count as a series of stalls.
+func TestSlowerUploadLeavesNoLongQueue(t *testing.T) {
+	r := &trial{run: newRun(t, row{}, atAll), end: patience, records: make([]record, 1)}
+	r.run.load("keys", comparedKeys)
+	r.addBystanders()
+	r.startClient(0, load{member: 2, command: command{bytes: 30_000, comparisons: 4}, callers: 150})
+	r.Run(time.Second)
+	r.byRole[2].UploadKiB = ms // 1 MB/s
+	r.Run(6 * time.Second)
+	r.expectShortQueue(time.Second)
+}
+
 // The leader's commits are the fastest, so its window is the first to grow after a stall.
 func TestStallLeavesFollowersAShare(t *testing.T) {
 	r := &trial{run: newRun(t, row{}, atAll), end: patience, records: make([]record, 3)}
