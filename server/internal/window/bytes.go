@@ -114,7 +114,7 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 	switch {
 	case !w.held:
 		w.speed = max(w.speed, rate, assumedSpeed)
-	case w.isLate(took):
+	case w.full && took > w.latency.target(): // unless this window was full, the rate understates the speed
 		w.speed = max(w.speed/4, rate)
 	default:
 		w.speed = max(w.speed, rate)
@@ -123,13 +123,6 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 	w.full = false
 	w.sample = sample{}
 	w.resize()
-}
-
-// isLate reports whether a sample must shrink the window. Unless the window was full, the rate understates the speed, and
-// a smaller window could starve the member. A far later sample counts anyway, or a window too large to fill would remain.
-func (w *Bytes) isLate(took time.Duration) bool {
-	target := w.latency.target()
-	return w.full && took > target || took > quietRatio*target
 }
 
 // resize trusts only a demonstrated speed for the disks' time, because a slow link would need many seconds for the excess.

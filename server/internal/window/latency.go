@@ -89,7 +89,7 @@ func (l *latency) isStall(took time.Duration, rateFell bool) bool {
 }
 
 // wasSuspended reports whether pauses of the process explain much of a sample. A paused process collects no batch, so
-// such a sample must not enlarge the window.
+// such a sample is no stall. Only a whole run with few bytes raises the base: a CPU quota can pause every sample.
 func (l *latency) wasSuspended(took time.Duration) bool { return l.suspended >= max(stallMin, took/3) }
 
 func (l *latency) written(took time.Duration, bytes int64) {
@@ -102,11 +102,11 @@ func (l *latency) written(took time.Duration, bytes int64) {
 // isQuiet reports whether a sample has met no queue. Under load that needs a window that has shrunk in vain:
 // the sample is still far too late.
 func (l *latency) isQuiet(took time.Duration, others int64) bool {
-	if float64(others) > quietRate*took.Seconds() || l.wasSuspended(took) {
+	if float64(others) > quietRate*took.Seconds() {
 		return false
 	}
 	if others > quietBytes { // during a long round trip, even a moderate load commits many bytes
-		return took > quietRatio*l.target()
+		return took > quietRatio*l.target() && !l.wasSuspended(took)
 	}
 	return others <= bytesMin/2 || took > l.usual()*3/2
 }
@@ -125,7 +125,7 @@ func (l *latency) measureBase(took time.Duration, others int64) {
 		l.lowest = took
 	}
 	l.quiet++
-	if l.quiet == quietRun || !l.known {
+	if l.quiet == quietRun || !l.known && !l.wasSuspended(took) {
 		l.base = l.lowest
 		l.sync = l.write
 		l.quiet = 0

@@ -109,14 +109,28 @@ func TestSuspensionIsNoBaseLatency(t *testing.T) {
 	}
 }
 
-func TestFarLateSampleShrinksAWindowThatIsNotFull(t *testing.T) {
+func TestThrottledMemberLearnsItsRoundTrip(t *testing.T) {
+	const trip = 150 * time.Millisecond
 	w := NewBytes(32 << 20)
-	before := w.Size()
-	w.Admitted(0, 100)
-	w.Held()
-	w.Committed(time.Second, 100, 64<<20)
-	if w.Size() >= before/2 {
-		t.Errorf("the window has %d bytes, and had %d", w.Size(), before)
+	for i := range time.Duration(quietRun) {
+		w.Admitted(i*trip, 100)
+		w.Suspended(trip / 2)
+		w.Committed((i+1)*trip, 100, 100)
+	}
+	if got := w.Base(); got != trip {
+		t.Errorf("the base latency is %v, want %v", got, trip)
+	}
+}
+
+func TestSuspensionsUnderLoadKeepTheBase(t *testing.T) {
+	var l latency
+	l.measure(0, time.Millisecond, 100, 100)
+	l.suspended = 200 * time.Millisecond
+	for range 2 * quietRun {
+		l.measure(0, 400*time.Millisecond, 4<<20, 100)
+	}
+	if l.base != time.Millisecond {
+		t.Errorf("pauses have raised the base latency to %v", l.base)
 	}
 }
 
