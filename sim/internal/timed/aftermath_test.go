@@ -102,7 +102,9 @@ func TestOccasionalStallsLeaveNoQueue(t *testing.T) {
 	}
 }
 
-func TestSuspensionsLeaveNoQueue(t *testing.T) {
+// The bound is twice that of the other tests: pauses shrink the windows, and a member can then mistake a short queue for
+// its base latency. If pauses count as stalls, the p90 is about 800 ms.
+func TestSuspensionsLeaveNoLongQueue(t *testing.T) {
 	r := newRun(t, row{}, atAll)
 	r.addBystanders()
 	largePuts(r)()
@@ -113,7 +115,7 @@ func TestSuspensionsLeaveNoQueue(t *testing.T) {
 		}
 		r.Run(500 * ms)
 	}
-	r.expectShortQueue(150 * ms)
+	r.expectShortQueue(300 * ms)
 }
 
 // The queue on a slower link must not count as a series of stalls.
