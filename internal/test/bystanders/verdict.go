@@ -86,11 +86,15 @@ func judge(outcomes map[string]*outcome) (misses []string) {
 	if release := cmp.Or(older, previous); release != nil {
 		before := release.Busy.Shared
 		misses = append(misses, o.Busy.Shared.misses(before.LeaseLost, func(kind int) (time.Duration, bool) {
-			return allowance + 2*before.Latencies[kind].P90, before.Latencies[kind].Errors > 0
+			return allowance + 2*before.Latencies[kind].P90, before.Latencies[kind].failsOrNearly()
 		})...)
 	}
 	return misses
 }
+
+// failsOrNearly reports whether a request has failed, or has come within the allowance of its timeout. A request that waits
+// for the whole activity ends at about its timeout, so chance decides whether that request fails.
+func (l latency) failsOrNearly() bool { return l.Errors > 0 || l.Max+allowance >= requestTimeout }
 
 func measured(o *outcome) *outcome {
 	if o == nil || o.Error != "" {

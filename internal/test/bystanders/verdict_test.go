@@ -38,6 +38,8 @@ func TestJudge(t *testing.T) {
 		{"shared, without the older release", func(o, _, old *outcome) { shared(o).P90, *old = time.Minute, outcome{Error: "timed out"} }, "above 2100 ms"},
 		{"shared, new error", func(o, _, _ *outcome) { shared(o).Errors = 1 }, "same connection: put: 1 failed"},
 		{"shared, old error", func(o, _, old *outcome) { shared(o).Errors, shared(old).Errors = 2, 1 }, ""},
+		{"shared, old request near its timeout", func(o, _, old *outcome) { shared(o).Errors, shared(old).Max = 1, 4900*time.Millisecond }, ""},
+		{"shared, old request in time", func(o, _, old *outcome) { shared(o).Errors, shared(old).Max = 1, 4899*time.Millisecond }, "1 failed"},
 		{"shared, lost lease", func(o, _, _ *outcome) { o.Busy.Shared.LeaseLost = true }, "same connection: the lease was lost"},
 	} {
 		current, previous, older := atTheBound(), atTheBound(), atTheBound()
