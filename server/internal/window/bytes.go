@@ -26,8 +26,8 @@ type Bytes struct {
 	// admitted and committed count this member's bytes. all counts the committed bytes of all members.
 	admitted, committed, all int64
 	sample                   sample
-	// Since the last sample, a write has waited for any reason (held), or for this window (full).
-	held, full bool
+	// Since the last sample, a write has waited for any reason (held), for room in this window (full), or for a burst (paced).
+	held, full, paced bool
 
 	// burst is the number of bytes that have been admitted since burstAt (see Wait).
 	burst   int64
@@ -103,8 +103,9 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 	if !w.held {
 		w.latency.unsaturatedAt = now
 	}
-	w.latency.measure(now, took, max(w.all-s.all, s.bytes), s.bytes)
 	ownBytes := w.committed - s.committed
+	w.latency.ownQueue = ownBytes - s.bytes
+	w.latency.measure(now, took, max(w.all-s.all, s.bytes), s.bytes)
 	w.peerBytes = w.all - s.all - ownBytes
 	rate := float64(ownBytes) / took.Seconds()
 	w.peak = max(w.peak, rate)
@@ -114,15 +115,23 @@ func (w *Bytes) Committed(now time.Duration, own, all int64) {
 	switch {
 	case !w.held:
 		w.speed = max(w.speed, rate, assumedSpeed)
-	case w.full && took > w.latency.target(): // unless this window was full, the rate understates the speed
+	case w.isLate(took):
 		w.speed = max(w.speed/4, rate)
 	default:
 		w.speed = max(w.speed, rate)
 	}
 	w.held = false
 	w.full = false
+	w.paced = false
 	w.sample = sample{}
 	w.resize()
+}
+
+// isLate reports whether a sample must shrink the window. Unless the window was the limit, the rate understates the speed.
+// A queue beyond any member's target counts anyway, because a window can be larger than its clients' whole backlog.
+func (w *Bytes) isLate(took time.Duration) bool {
+	limited := w.full || w.paced && w.latency.suspended == 0 // after a pause of the process, even writes that fit are paced
+	return took > w.latency.target() && (limited || took > forDisksMax)
 }
 
 // resize trusts only a demonstrated speed for the disks' time, because a slow link would need many seconds for the excess.
@@ -155,7 +164,7 @@ func (w *Bytes) Wait(now time.Duration, inFlight int64) (wait bool, pause time.D
 	spacing = min(spacing, w.latency.last) // a write may be larger than the window
 	pause = w.burstAt + spacing - now
 	if inFlight > 0 && pause >= time.Microsecond {
-		w.full = true
+		w.paced = true
 		return true, pause
 	}
 	w.BeginBurst(now)

@@ -12,6 +12,8 @@ type latency struct {
 	slowWrite time.Duration
 	// suspended is the part of the sample's flight in which the member's process hasn't run.
 	suspended time.Duration
+	// ownQueue is the size of this member's other writes in the sample's flight.
+	ownQueue int64
 	// rate is the mean of the last few samples' rates, in bytes per second of all members. A long sample counts no more
 	// than a short sample, so stalls hardly lower the mean.
 	rate float64
@@ -100,13 +102,13 @@ func (l *latency) written(took time.Duration, bytes int64) {
 }
 
 // isQuiet reports whether a sample has met no queue. Under load that needs a window that has shrunk in vain:
-// the sample is still far too late.
+// the member has few bytes in flight, and the sample is still far too late.
 func (l *latency) isQuiet(took time.Duration, others int64) bool {
 	if float64(others) > quietRate*took.Seconds() {
 		return false
 	}
 	if others > quietBytes { // during a long round trip, even a moderate load commits many bytes
-		return took > quietRatio*l.target() && !l.wasSuspended(took)
+		return l.ownQueue <= quietBytes && took > quietRatio*l.target() && !l.wasSuspended(took)
 	}
 	return others <= bytesMin/2 || took > l.usual()*3/2
 }

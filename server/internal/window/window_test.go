@@ -122,6 +122,53 @@ func TestThrottledMemberLearnsItsRoundTrip(t *testing.T) {
 	}
 }
 
+func TestLongQueueShrinksAWindowThatIsNotFull(t *testing.T) {
+	w := NewBytes(32 << 20)
+	before := w.Size()
+	w.Admitted(0, 100)
+	w.Held()
+	w.Committed(2*time.Second, 100, 64<<20)
+	if w.Size() >= before/2 {
+		t.Errorf("the window has %d bytes, and had %d", w.Size(), before)
+	}
+}
+
+func TestPacingShrinksTheWindowOnlyWithoutASuspension(t *testing.T) {
+	for _, suspended := range []time.Duration{0, 50 * time.Millisecond} {
+		w := NewBytes(32 << 20)
+		w.Admitted(0, 100)
+		w.Committed(time.Millisecond, 100, 100)
+		before := w.Size()
+		w.BeginBurst(time.Second)
+		w.Admitted(time.Second, 2*bytesMin)
+		w.Suspended(suspended)
+		if _, pause := w.Wait(time.Second, 2*bytesMin); pause == 0 {
+			t.Fatal("the burst isn't paced")
+		}
+		w.Held()
+		w.Committed(time.Second+100*time.Millisecond, 2*bytesMin, 4*bytesMin)
+		if shrunk := w.Size() < before/2; shrunk != (suspended == 0) {
+			t.Errorf("after a suspension of %v, the window has %d bytes, and had %d", suspended, w.Size(), before)
+		}
+	}
+}
+
+// An open load above the speed of a slow link builds such a queue before the window is full.
+func TestOwnQueueIsNoBaseLatency(t *testing.T) {
+	const queued = 3 << 20
+	w := NewBytes(32 << 20)
+	w.Admitted(0, 100)
+	w.Committed(time.Millisecond, 100, 100)
+	for second := range time.Duration(2 * quietRun) {
+		w.Admitted((second+1)*time.Second, 100)
+		w.Admitted((second+1)*time.Second, queued)
+		w.Committed((second+2)*time.Second, 100+queued, 100+queued)
+	}
+	if got := w.Base(); got != time.Millisecond {
+		t.Errorf("the member's own queue has raised the base latency to %v", got)
+	}
+}
+
 func TestSuspensionsUnderLoadKeepTheBase(t *testing.T) {
 	var l latency
 	l.measure(0, time.Millisecond, 100, 100)
