@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 )
 
 // The limits of the list of recent changes.
@@ -65,9 +67,6 @@ type replay struct {
 	partial    bool
 }
 
-// progressEvery is the time between progress requests. A server ignores them until all watches have caught up.
-const progressEvery = 50 * time.Millisecond
-
 // watch reads the changes from a revision on, and returns a later revision at which to continue. It uses the stream
 // directly, because etcd's client would join the fragments of a deletion of a million keys in memory.
 func (r *replay) watch(ctx context.Context, from int64) (next int64, err error) {
@@ -78,6 +77,7 @@ func (r *replay) watch(ctx context.Context, from int64) (next int64, err error) 
 		return 0, err
 	}
 	go r.request(ctx, stream, from)
+	progress := keyspace.NewProgress(ctx, r.session.Client)
 	for created, size := 0, 0; ; {
 		response, err := stream.Recv()
 		switch {
@@ -91,10 +91,11 @@ func (r *replay) watch(ctx context.Context, from int64) (next int64, err error) 
 		case response.Created:
 			created++
 		case len(response.Events) == 0:
-			if created == len(r.parts) && response.Header.GetRevision() >= r.until {
+			if created == len(r.parts) && response.Header.GetRevision() >= r.until && progress.Trusted() {
 				return r.until + 1, nil
 			}
 		default:
+			progress.NoteEvents()
 			size += r.add(response.Events)
 			last := response.Events[len(response.Events)-1].Kv.ModRevision
 			if len(r.parts) == 1 && (last > r.until || last == r.until && !response.Fragment) {
@@ -122,7 +123,7 @@ func (r *replay) request(ctx context.Context, stream pb.Watch_WatchClient, from 
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(progressEvery):
+		case <-time.After(keyspace.ProgressEvery):
 			_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
 		}
 	}

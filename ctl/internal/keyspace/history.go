@@ -108,7 +108,8 @@ func (s Store) readForward(ctx context.Context, h *History, key string, newest *
 		}
 	}
 	if from := max(floor, 1); from <= until {
-		if compacted, err := s.replay(ctx, key, from, until, add); compacted != 0 || err != nil {
+		span := replaySpan{key: key, from: from, until: until, endsWithEvent: newest != nil}
+		if compacted, err := s.replay(ctx, span, add); compacted != 0 || err != nil {
 			return compacted, err
 		}
 	}
@@ -119,15 +120,23 @@ func (s Store) readForward(ctx context.Context, h *History, key string, newest *
 	return 0, nil
 }
 
-// progressEvery is the time between progress requests. A server ignores them until the watch has caught up.
-const progressEvery = 50 * time.Millisecond
+// replaySpan selects the events of one key in the revisions from..until, which must exist.
+type replaySpan struct {
+	key           string
+	from, until   int64
+	endsWithEvent bool // the key is known to have an event at until, so the replay needn't rely on [Progress]
+}
 
-// replay calls each for the key's events in the revisions from..until, which must exist. If from is compacted, replay
-// returns the compacted revision.
-func (s Store) replay(ctx context.Context, key string, from, until int64, each func(Event)) (compacted int64, err error) {
+// compactedRevision returns the compacted revision, given an earlier revision. Only a watch reports that revision.
+func (s Store) compactedRevision(ctx context.Context, key string, earlier int64) (int64, error) {
+	return s.replay(ctx, replaySpan{key: key, from: earlier, until: earlier}, func(Event) {})
+}
+
+// replay calls each for the span's events. If the span's start is compacted, replay returns the compacted revision.
+func (s Store) replay(ctx context.Context, span replaySpan, each func(Event)) (compacted int64, err error) {
 	err = s.retry(ctx, func() (err error) {
-		compacted, err = s.watch(ctx, key, from, until, func(e Event) {
-			from = e.Mod + 1
+		compacted, err = s.watch(ctx, span, func(e Event) {
+			span.from = e.Mod + 1
 			each(e)
 		})
 		return err
@@ -139,15 +148,16 @@ func (s Store) replay(ctx context.Context, key string, from, until int64, each f
 //
 // A watch has no end. It is complete when an event or a progress response reaches until. The watch gets its own
 // stream, because a server reports progress only when all watches of a stream have caught up.
-func (s Store) watch(parent context.Context, key string, from, until int64, each func(Event)) (compacted int64, err error) {
+func (s Store) watch(parent context.Context, span replaySpan, each func(Event)) (compacted int64, err error) {
 	ctx, cancel := context.WithCancelCause(clientv3.WithRequireLeader(parent))
 	defer cancel(nil)
 	stalled := time.AfterFunc(s.timeout(), func() { cancel(context.DeadlineExceeded) })
 	defer stalled.Stop()
 	watcher := clientv3.NewWatcher(s.Client)
 	defer watcher.Close()
-	responses := watcher.Watch(ctx, key, clientv3.WithRev(from))
-	ask := time.NewTicker(progressEvery)
+	responses := watcher.Watch(ctx, span.key, clientv3.WithRev(span.from))
+	progress := NewProgress(ctx, s.Client)
+	ask := time.NewTicker(ProgressEvery)
 	defer ask.Stop()
 	for {
 		select {
@@ -163,16 +173,19 @@ func (s Store) watch(parent context.Context, key string, from, until int64, each
 				return 0, errors.New("the watch ended before the history was complete: try again")
 			case resp.Err() != nil:
 				return 0, resp.Err()
-			case deliver(resp, until, each):
+			case deliver(resp, span.until, each):
 				return 0, nil
 			case len(resp.Events) > 0:
 				stalled.Reset(s.timeout())
+				progress.NoteEvents()
+			case !span.endsWithEvent && resp.IsProgressNotify() && resp.Header.Revision >= span.until && progress.Trusted():
+				return 0, nil
 			}
 		}
 	}
 }
 
-// deliver passes on the events up to until, and reports whether the watch has reached that revision.
+// deliver passes on the events up to until, and reports whether an event has reached that revision.
 func deliver(resp clientv3.WatchResponse, until int64, each func(Event)) bool {
 	for _, ev := range resp.Events {
 		if ev.Kv.ModRevision <= until {
@@ -182,5 +195,5 @@ func deliver(resp clientv3.WatchResponse, until int64, each func(Event)) bool {
 			return true
 		}
 	}
-	return resp.IsProgressNotify() && resp.Header.Revision >= until
+	return false
 }

@@ -90,7 +90,7 @@ func (s Store) Readable(ctx context.Context) (oldest, latest int64, err error) {
 	const lowest = "\x00"
 	oldest = 1
 	if _, err = s.get(ctx, lowest, clientv3.WithRev(oldest), clientv3.WithCountOnly()); errors.Is(err, rpctypes.ErrCompacted) {
-		oldest, err = s.replay(ctx, lowest, oldest, oldest, func(Event) {}) // only a watch reports the compacted revision
+		oldest, err = s.compactedRevision(ctx, lowest, oldest)
 	}
 	if err == nil {
 		latest, err = s.Revision(ctx, Scope{Key: lowest})
@@ -107,7 +107,7 @@ func (s Store) explain(ctx context.Context, err error, scope Scope, rev int64) e
 		}
 	case errors.Is(err, rpctypes.ErrCompacted):
 		key, _ := scope.Bounds()
-		oldest, _ := s.replay(ctx, key, rev, rev, func(Event) {}) // only a watch reports the compacted revision
+		oldest, _ := s.compactedRevision(ctx, key, rev)
 		return &RevisionError{Revision: rev, Oldest: oldest}
 	}
 	return err

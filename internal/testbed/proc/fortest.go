@@ -2,13 +2,14 @@ package proc
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"time"
 )
 
-// T is what NewForTest and StartForTest use of a *testing.T. Importing package testing would make it a part of the
+// T is what this file's functions use of a *testing.T. Importing package testing would make it a part of the
 // holdfast command, which runs torture on this package.
 type T interface {
 	Helper()
@@ -19,6 +20,7 @@ type T interface {
 	Log(...any)
 	Error(...any)
 	Fatal(...any)
+	Skip(...any)
 }
 
 // startTimeout only turns a hang into a failure, so it is long enough for a busy machine.
@@ -114,4 +116,18 @@ func UnusedAddress(t T) string {
 		t.Fatal(err)
 	}
 	return fmt.Sprint("127.0.0.1:", port)
+}
+
+// StartDebianEtcd starts one member of Debian 12's etcd 3.4, and returns its endpoint. Where that package isn't
+// available, StartDebianEtcd skips the test.
+func StartDebianEtcd(t T) string {
+	t.Helper()
+	binary, err := Etcd(t.Context(), "3.4", "etcd")
+	if errors.Is(err, ErrNoPackage) {
+		t.Skip(err)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return StartForTest(t, Options{Binary: binary, Members: 1}).Endpoints()[0]
 }

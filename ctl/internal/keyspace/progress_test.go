@@ -1,0 +1,29 @@
+package keyspace
+
+import (
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+)
+
+// etcd 3.4.23 replays old events every 100 ms, and its progress responses can overtake those events. The queries
+// follow each other directly, so they begin just after a replay, when a progress response is most likely to come first.
+func TestHistoryWithEarlyProgress(t *testing.T) {
+	t.Parallel()
+	f := connect(t, clientv3.Config{Endpoints: []string{proc.StartDebianEtcd(t)}})
+	f.put("kept", "a")
+	f.put("deleted", "b")
+	f.put("kept", "c")
+	f.del("deleted")
+	f.put("other", "d")
+	for range 2 {
+		f.wantHistory("kept", 0, 0, "4=c 2=a")
+		f.wantHistory("deleted", 0, 0, "5=deleted 3=b")
+	}
+	f.wantHistory("never", 0, 0, "")
+	must(f.Client.Compact(t.Context(), 3))
+	f.wantHistory("kept", 0, 0, "4=c 2=a compacted@3")
+	f.wantHistory("deleted", 0, 0, "5=deleted 3=b compacted@3")
+}
