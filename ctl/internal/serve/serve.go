@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"strings"
 
@@ -133,19 +134,40 @@ func start(cfg server.Config, status *startStatus) (*server.Server, error) {
 	if noSignal.Err() != nil && errors.Is(err, context.Canceled) {
 		return nil, nil // it waited for the others
 	}
-	switch dir := cmp.Or(cfg.WALDir, cfg.DataDir, cfg.Name+".etcd"); {
+	if err != nil {
+		err = withAdvice(err, cmp.Or(cfg.WALDir, cfg.DataDir, cfg.Name+".etcd"))
+		return nil, cli.ExitWith(StartCode(err), err)
+	}
+	return s, nil
+}
+
+// withAdvice adds the cause and the remedy to a failed start, if the error concerns the member's directory dir.
+func withAdvice(err error, dir string) error {
+	switch uncreated := uncreatedDirectory(err, dir); {
 	case errors.Is(err, wal.ErrNoSpace):
 		err = fmt.Errorf("the disk holding %s is full: free some space and restart the member. If the member's own files fill the volume, "+
 			"enlarge the volume by 64 MiB, and delete none of those files (%w)", dir, err)
+	case uncreated != "":
+		err = fmt.Errorf("this user cannot create %s: create that directory for this user, or choose a writable directory with --data-dir (%w)", uncreated, err)
 	case errors.Is(err, fs.ErrPermission) && strings.Contains(err.Error(), dir):
 		err = fmt.Errorf("this user cannot access all files in %s, for example because the member once ran as root; fix the ownership: chown -R USER %s (%w)", dir, cli.Quoted(dir), err)
 	case errors.Is(err, disk.ErrLocked):
 		err = fmt.Errorf("this member is already running: another process has locked %s (%w)", dir, err)
 	}
-	if err != nil {
-		return nil, cli.ExitWith(StartCode(err), err)
+	return err
+}
+
+// uncreatedDirectory returns the directory that err lacked the permission to create, or "". A directory within dir
+// doesn't count, because its cause is the ownership of dir.
+func uncreatedDirectory(err error, dir string) string {
+	var failed *fs.PathError
+	if !errors.Is(err, fs.ErrPermission) || !errors.As(err, &failed) || failed.Op != "mkdir" {
+		return ""
 	}
-	return s, nil
+	if strings.HasPrefix(failed.Path, filepath.Clean(dir)+string(filepath.Separator)) {
+		return ""
+	}
+	return failed.Path
 }
 
 // waitForEnd returns when a member has stopped: after a signal, or by itself.
