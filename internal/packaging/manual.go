@@ -21,8 +21,8 @@ var (
 	flagLine = regexp.MustCompile(`^ {2,6}(-\S.*?)(?:   +(\S.*))?$`)
 	// groupLine is a heading between flags.
 	groupLine = regexp.MustCompile(`^(\S.*):$`)
-	// tableLine is a line of a list with two columns: commands, exit codes.
-	tableLine = regexp.MustCompile(`^  (\S+)  +(\S.*)$`)
+	// tableLine is a line of a list with two columns: commands, exit codes. Only one space follows the longest name.
+	tableLine = regexp.MustCompile(`^  (\S+) +(\S.*)$`)
 )
 
 // manualPage makes a help text into a page for man, in the language of troff.

@@ -31,6 +31,7 @@ Use "holdfast do [command] --help" for more information about a command.
 Exit codes:
   0   done
       indeed
+  124 late
 `
 	const want = `.TH HOLDFAST\-DO 1
 .SH NAME
@@ -65,6 +66,9 @@ Its name.
 .B 0
 done
 indeed
+.TP
+.B 124
+late
 .SH EXAMPLES
 .nf
   .\edo   # a\-b
