@@ -308,9 +308,9 @@ func (c *consoleTest) ttlAndRevocation() {
 	c.cluster.put(key, "kept")
 	c.open("key", key)
 	c.click("#set-ttl")
-	c.fill("#ttl", "0")
 	c.shows("#confirm", "Set the TTL")
-	c.click("#confirm")
+	c.press(kb.Enter) // confirms nothing, because the user has typed nothing
+	c.press("0" + kb.Enter)
 	c.shows("#dialog", "The TTL is not valid")
 	c.fill("#ttl", "3")
 	c.holds("#dialog", `!e.textContent.includes("not valid")`)

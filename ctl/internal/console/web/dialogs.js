@@ -146,7 +146,7 @@ export function confirmRollback(key, prefix, revision, written = revision) {
 
 /** @param {string} key */
 export function confirmTTL(key) {
-  const amount = h("input", {id: "ttl", type: "number", min: 1, value: 1, required: true, "aria-label": "TTL"});
+  const amount = h("input", {id: "ttl", type: "number", min: 1, value: 1, required: true, autofocus: true, "aria-label": "TTL"});
   const unit = h("select", {id: "ttl-unit", "aria-label": "Unit"},
     ...Object.entries({seconds: 1, minutes: 60, hours: 3600, days: 86400}).map(([name, seconds]) => h("option", {value: seconds, selected: name === "hours"}, name)));
   const never = h("input", {id: "no-ttl", type: "checkbox"}), removal = h("label", {hidden: true}, never, " Remove the TTL, and keep the key");
@@ -170,6 +170,14 @@ export function confirmTTL(key) {
       },
     };
   }, options);
+  amount.select();
+  // Enter confirms only a number that the user has typed, so that a second Enter after the one that opened the dialog sets no TTL.
+  amount.oninput = () => {
+    amount.onkeydown = event => {
+      const confirm = byId("confirm");
+      if (event.key === "Enter" && !confirm.hidden) confirm.click();
+    };
+  };
 }
 
 /** @param {string} lease */
