@@ -22,7 +22,8 @@ from connect import ENDPOINTS
 
 def connect(endpoints):
     """Returns a client of the first member that can serve a read."""
-    for url in map(urlsplit, endpoints.split(",")):
+    for endpoint in endpoints.split(","):
+        url = urlsplit(endpoint if "//" in endpoint else "//" + endpoint)
         client = etcd3.client(host=url.hostname, port=url.port, timeout=10)  # seconds per request
         try:
             client.get("health")
@@ -139,6 +140,8 @@ def main():
     parser.add_argument("key")
     parser.add_argument("operand", nargs="?", default="")
     args = parser.parse_args()
+    if args.command == "increment" and not args.operand.isdecimal():
+        parser.error("increment needs a count, as in: increment KEY 3")
     sys.stdout.reconfigure(line_buffering=True)
     try:
         if args.command == "watch":
