@@ -32,6 +32,7 @@ func packageParts() []Part {
 		{Name: "package/upgrade", Boot: 2, Needs: needs, run: upgrade},
 		{Name: "package/boot-without-quorum", Boot: 3, Needs: needs, run: bootWithoutQuorum},
 		{Name: "package/wait-for-quorum", Boot: 3, Needs: needs, run: waitForQuorum},
+		{Name: "package/removed-member", Boot: 3, Needs: needs, run: removedMember},
 	}
 }
 
@@ -205,4 +206,18 @@ func upgrade(t *trial) {
 	t.must(m.compareWith(l.acks))
 	t.awaitArchived(l)
 	t.keep(l)
+}
+
+// removedMember starts a member that its cluster has removed. That start must fail, and systemd must not repeat it.
+func removedMember(t *trial) {
+	members := t.packaged()
+	t.start(members[1:]...)
+	t.await("the removal", func() error {
+		_, err := execute(root, holdfast+"member remove n1 --endpoints "+url(members[1].port))
+		return err
+	})
+	t.awaitOutput("systemctl show --property=ActiveState "+memberUnit, "=inactive")
+	_, err := execute(root, "systemctl start "+memberUnit)
+	t.require(err != nil, "systemctl reports that the removed member is ready")
+	t.requireProperty(memberUnit, "ActiveState", "failed") // a unit that waits for its restart is "activating"
 }
