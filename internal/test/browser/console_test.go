@@ -314,6 +314,10 @@ func (c *consoleTest) ttlAndRevocation() {
 	c.shows("#dialog", "The TTL is not valid")
 	c.fill("#ttl", "3")
 	c.holds("#dialog", `!e.textContent.includes("not valid")`)
+	c.cluster.put(key, "kept")
+	c.press(kb.Enter)
+	c.shows("#dialog", "keeps its value", "The plan above is new")
+	c.press(kb.Enter) // must not confirm the new plan
 	c.bothWidths("ttl")
 	c.confirm("Set the TTL", "keeps its value")
 	c.shows("#expiry", "TTL 3 h: expires in ", " h ", " min, unless")

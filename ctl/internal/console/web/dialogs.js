@@ -171,12 +171,15 @@ export function confirmTTL(key) {
     };
   }, options);
   amount.select();
-  // Enter confirms only a number that the user has typed, so that a second Enter after the one that opened the dialog sets no TTL.
-  amount.oninput = () => {
-    amount.onkeydown = event => {
-      const confirm = byId("confirm");
-      if (event.key === "Enter" && !confirm.hidden) confirm.click();
-    };
+  // Enter confirms only once after each edit of the number. A second or repeating Enter thus confirms neither the dialog that
+  // it has just opened, nor the new plan that follows a conflict.
+  let edited = false;
+  amount.oninput = () => { edited = true; };
+  amount.onkeydown = event => {
+    const confirm = byId("confirm");
+    if (event.key !== "Enter" || !edited || confirm.hidden) return;
+    edited = false;
+    confirm.click();
   };
 }
 
