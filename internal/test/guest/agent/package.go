@@ -213,7 +213,10 @@ func removedMember(t *trial) {
 	members := t.packaged()
 	t.start(members[1:]...)
 	t.await("the removal", func() error {
-		_, err := execute(root, holdfast+"member remove n1 --endpoints "+url(members[1].port))
+		output, err := execute(root, holdfast+"member remove n1 --endpoints "+url(members[1].port))
+		if strings.Contains(output, "there is no member") { // an earlier attempt has succeeded after its timeout
+			return nil
+		}
 		return err
 	})
 	t.awaitOutput("systemctl show --property=ActiveState "+memberUnit, "=inactive")
