@@ -95,7 +95,9 @@ func (r *replay) watch(ctx context.Context, from int64) (next int64, err error) 
 				return r.until + 1, nil
 			}
 		default:
-			progress.NoteEvents()
+			if response.Events[0].Kv.ModRevision <= r.until {
+				progress.NoteEvents()
+			}
 			size += r.add(response.Events)
 			last := response.Events[len(response.Events)-1].Kv.ModRevision
 			if len(r.parts) == 1 && (last > r.until || last == r.until && !response.Fragment) {

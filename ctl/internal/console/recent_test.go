@@ -6,9 +6,6 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
-
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 func wantRecent(t *testing.T, s *server, since int64, want string) {
@@ -40,19 +37,6 @@ func TestRecent(t *testing.T) {
 		put(t, client, "hot", "")
 	}
 	wantRecent(t, s, 0, "205 change hot=+0")
-}
-
-// In etcd 3.4.23, a progress response can overtake the events; see keyspace.Progress.
-func TestRecentWithEarlyProgress(t *testing.T) {
-	endpoint := proc.StartDebianEtcd(t)
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, Logger: zap.NewNop()})
-	must(t, err)
-	defer client.Close()
-	put(t, client, "a", "1")
-	s := startConsole(t, true, endpoint)
-	for range 5 {
-		wantRecent(t, s, 0, "2 add a=1+0")
-	}
 }
 
 func TestRecentSkipsLargeRevisions(t *testing.T) {

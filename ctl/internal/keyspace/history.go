@@ -178,8 +178,11 @@ func (s Store) watch(parent context.Context, span replaySpan, each func(Event)) 
 			case len(resp.Events) > 0:
 				stalled.Reset(s.timeout())
 				progress.NoteEvents()
-			case !span.endsWithEvent && resp.IsProgressNotify() && resp.Header.Revision >= span.until && progress.Trusted():
-				return 0, nil
+			case !span.endsWithEvent && resp.IsProgressNotify() && resp.Header.Revision >= span.until:
+				if progress.Trusted() {
+					return 0, nil
+				}
+				stalled.Reset(s.timeout()) // the timeout may be shorter than the pause
 			}
 		}
 	}

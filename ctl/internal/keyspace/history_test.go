@@ -12,6 +12,12 @@ import (
 
 func (f fixture) wantHistory(key string, upTo int64, limit int, want string) {
 	f.t.Helper()
+	if got := f.history(key, upTo, limit); got != want {
+		f.t.Errorf("history of %q up to %d, limit %d: got %q, want %q", key, upTo, limit, got, want)
+	}
+}
+
+func (f fixture) history(key string, upTo int64, limit int) string {
 	h := must(f.History(f.t.Context(), key, upTo, limit))
 	var words []string
 	for _, e := range h.Events {
@@ -26,9 +32,7 @@ func (f fixture) wantHistory(key string, upTo int64, limit int, want string) {
 	if h.Compacted != 0 {
 		words = append(words, fmt.Sprint("compacted@", h.Compacted))
 	}
-	if got := strings.Join(words, " "); got != want {
-		f.t.Errorf("history of %q up to %d, limit %d: got %q, want %q", key, upTo, limit, got, want)
-	}
+	return strings.Join(words, " ")
 }
 
 func TestHistory(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 // requests until all watches of the stream have caught up.
 const ProgressEvery = 50 * time.Millisecond
 
-// earlyProgressPause is five rounds of the loop in which etcd sends old events to new watches.
-const earlyProgressPause = 500 * time.Millisecond
+// EarlyProgressPause is five rounds of the loop in which etcd sends old events to new watches.
+const EarlyProgressPause = 500 * time.Millisecond
 
 // Progress decides whether a progress response proves that a watch has received all earlier events.
 //
@@ -38,11 +38,12 @@ func NewProgress(ctx context.Context, client *clientv3.Client) *Progress {
 	return &Progress{mayBeEarly: sync.OnceValue(mayBeEarly), lastEvent: time.Now()}
 }
 
-// NoteEvents records that the watch has just received events.
+// NoteEvents records that the watch has just received replayed events. Later events don't count, because steady writes
+// would then prevent the pause.
 func (p *Progress) NoteEvents() { p.lastEvent = time.Now() }
 
 // Trusted reports whether the progress response that has just arrived can end the replay.
 func (p *Progress) Trusted() bool {
-	paused := time.Since(p.lastEvent) >= earlyProgressPause // read first: the request for the version takes time, too
+	paused := time.Since(p.lastEvent) >= EarlyProgressPause // read first: the request for the version takes time, too
 	return paused || !p.mayBeEarly()
 }

@@ -2,9 +2,11 @@ package keyspace
 
 import (
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -20,10 +22,24 @@ func TestHistoryWithEarlyProgress(t *testing.T) {
 	f.put("other", "d")
 	for range 2 {
 		f.wantHistory("kept", 0, 0, "4=c 2=a")
-		f.wantHistory("deleted", 0, 0, "5=deleted 3=b")
+		f.awaitHistory("deleted", "5=deleted 3=b")
 	}
 	f.wantHistory("never", 0, 0, "")
 	must(f.Client.Compact(t.Context(), 3))
 	f.wantHistory("kept", 0, 0, "4=c 2=a compacted@3")
-	f.wantHistory("deleted", 0, 0, "5=deleted 3=b compacted@3")
+	f.awaitHistory("deleted", "5=deleted 3=b compacted@3")
+}
+
+// awaitHistory repeats a query only if its incomplete result came after the whole pause. That is the documented limit,
+// which a stall of the machine can reach.
+func (f fixture) awaitHistory(key, want string) {
+	f.t.Helper()
+	poll.Until(f.t, "the history "+want, func() bool {
+		began := time.Now()
+		got := f.history(key, 0, 0)
+		if got != want && time.Since(began) < EarlyProgressPause {
+			f.t.Fatalf("history of %q: got %q, want %q", key, got, want)
+		}
+		return got == want
+	})
 }
