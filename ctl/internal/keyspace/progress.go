@@ -2,7 +2,7 @@ package keyspace
 
 import (
 	"context"
-	"strings"
+	"fmt"
 	"sync"
 	"time"
 
@@ -19,9 +19,9 @@ const EarlyProgressPause = 500 * time.Millisecond
 
 // Progress decides whether a progress response proves that a watch has received all earlier events.
 //
-// The API promises that order, but early patch releases of etcd 3.4 and 3.5, such as Debian 12's 3.4.23, respond at once,
-// before they have replayed any event (etcd issue 15220). With those two minor versions, a progress response therefore
-// counts only after a pause without events.
+// The API promises that order, but etcd before 3.4.25 and 3.5.8, such as Debian 12's 3.4.23, responds at once, before it
+// has replayed any event (etcd issue 15220). With those releases, a progress response therefore counts only after a pause
+// without events.
 type Progress struct {
 	mayBeEarly func() bool
 	lastEvent  time.Time
@@ -33,9 +33,18 @@ func NewProgress(ctx context.Context, client *clientv3.Client) *Progress {
 	mayBeEarly := func() bool {
 		// An error needs no handling: the affected versions refuse Status to no user, and an outage also ends the watch.
 		status, _ := pb.NewMaintenanceClient(client.ActiveConnection()).Status(ctx, &pb.StatusRequest{})
-		return strings.HasPrefix(status.GetVersion(), "3.4.") || strings.HasPrefix(status.GetVersion(), "3.5.")
+		return reportsProgressEarly(status.GetVersion())
 	}
 	return &Progress{mayBeEarly: sync.OnceValue(mayBeEarly), lastEvent: time.Now()}
+}
+
+// reportsProgressEarly reports whether a server's version, such as "3.4.23", has the fault that [Progress] describes.
+func reportsProgressEarly(version string) bool {
+	var minor, patch int
+	if _, err := fmt.Sscanf(version, "3.%d.%d", &minor, &patch); err != nil {
+		return false
+	}
+	return minor == 4 && patch < 25 || minor == 5 && patch < 8
 }
 
 // NoteEvents records that the watch has just received replayed events. Later events don't count, because steady writes

@@ -10,6 +10,18 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
+// The wait must not slow down the releases that have the fix, according to etcd's changelog.
+func TestReleasesWithEarlyProgress(t *testing.T) {
+	for version, want := range map[string]bool{
+		"3.4.0": true, "3.4.24": true, "3.4.25": false, "3.5.0-rc.1": true, "3.5.7": true, "3.5.8": false, "3.5.37": false,
+		"3.6.0": false, "3.7.5": false, "": false,
+	} {
+		if got := reportsProgressEarly(version); got != want {
+			t.Errorf("%q: got %v, want %v", version, got, want)
+		}
+	}
+}
+
 // etcd 3.4.23 replays old events every 100 ms, and its progress responses can overtake those events. The queries
 // follow each other directly, so they begin just after a replay, when a progress response is most likely to come first.
 func TestHistoryWithEarlyProgress(t *testing.T) {
