@@ -71,7 +71,9 @@ func diff(ctx context.Context, c *session, q *request) (any, error) {
 		}
 		scope := keyspace.Scope{Key: string(part.from), Prefix: part != only(part.from)}
 		result.Revision, err = c.store().Diff(ctx, keyspace.Selection{scope}, q.Since, result.Revision, func(c keyspace.Change) error {
-			result.add(c)
+			if !c.OnlyGainsLease() {
+				result.add(c)
+			}
 			return nil
 		})
 		if err != nil {

@@ -2,10 +2,12 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -54,4 +56,28 @@ func TestRepeatedRollbackIsNoConflict(t *testing.T) {
 	}
 	put(t, client, "k", "theirs")
 	wantFailure(t, s, "rollback", q, kindConflict, "Nothing was rolled back")
+}
+
+func TestRollbackNoticesChangesOfUnchangedKeys(t *testing.T) {
+	endpoint, client := startMember(t)
+	s := startConsole(t, false, endpoint)
+	q := fields{"key": "a/", "prefix": true}
+	for i := range 140 { // more keys than a transaction can compare
+		q["revision"] = put(t, client, fmt.Sprintf("a/%03d", i), "old")
+	}
+	q["seen"] = put(t, client, "a/000", "new")
+	put(t, client, "a/138", "theirs")
+	wantFailure(t, s, "rollback", q, kindConflict, "Nothing was rolled back (conflict: another client changed a/138")
+	q["seen"] = ask[preview](t, s, "plan-rollback", q).Revision
+	_, err := client.Delete(t.Context(), "a/139")
+	must(t, err)
+	wantFailure(t, s, "rollback", q, kindConflict, "All changes were written")
+
+	lease, err := client.Grant(t.Context(), 3600)
+	must(t, err)
+	_, err = client.Put(t.Context(), "a/001", "old", clientv3.WithLease(lease.ID))
+	must(t, err)
+	if plan := ask[preview](t, s, "plan-rollback", q); plan.Expiring != "a/001" || plan.Count != 1 {
+		t.Errorf("a key has gained a lease: %+v", plan)
+	}
 }

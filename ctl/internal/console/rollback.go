@@ -24,6 +24,9 @@ func (c *session) plan(ctx context.Context, q *request, at int64) (*keyspace.Pla
 	}
 	scope, keys, size := keyspace.Selection{{Key: string(q.Key), Prefix: q.Prefix}}, 0, 0
 	at, err := c.store().Diff(ctx, scope, q.Revision, at, func(change keyspace.Change) error {
+		if change.OnlyGainsLease() {
+			return nil
+		}
 		for _, e := range []*keyspace.Entry{change.Old, change.New} {
 			if e != nil {
 				size += len(e.Key) + len(e.Value)
@@ -44,6 +47,8 @@ func (c *session) plan(ctx context.Context, q *request, at int64) (*keyspace.Pla
 type preview struct {
 	comparison
 	Leased int `json:"leased"` // keys that are left alone
+
+	Expiring string `json:"expiring,omitempty"` // names the keys that keep a lease which they didn't have
 }
 
 func planRollback(ctx context.Context, c *session, q *request) (any, error) {
@@ -51,11 +56,17 @@ func planRollback(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := preview{newComparison(p.Revision), len(p.Leased)}
+	result := preview{newComparison(p.Revision), len(p.Leased), keyspace.NameKeys(p.Expiring)}
 	for _, c := range p.Changes {
 		result.add(c)
 	}
 	return result, nil
+}
+
+// rolledBack is the outcome of a rollback.
+type rolledBack struct {
+	outcome
+	Overwritten string `json:"overwritten,omitempty"` // names the keys that another client changed between two steps
 }
 
 // rollback applies the plan that was previewed at revision q.Seen.
@@ -73,7 +84,9 @@ func rollback(ctx context.Context, c *session, q *request) (any, error) {
 	var conflict *keyspace.ConflictError
 	switch {
 	case err == nil:
-		return outcome{Count: int64(r.Applied), Revision: r.Revision}, nil
+		return rolledBack{outcome{Count: int64(r.Applied), Revision: r.Revision}, keyspace.NameKeys(r.Overwritten)}, nil
+	case r.Applied == len(p.Changes):
+		return nil, failf(kindConflict, "All changes were written at revision %d, but the keys may differ from revision %d (%v).", r.Revision, q.Revision, err)
 	case r.Applied > 0:
 		return nil, failf(kindConflict, "The rollback stopped after %d of %d changes: %v. The state before is revision %d.", r.Applied, len(p.Changes), err, p.Revision)
 	case errors.As(err, &conflict):

@@ -28,12 +28,16 @@ type Result struct {
 	Steps    int   // transactions
 	Revision int64 // at which all applied changes were in effect
 	Verified bool  // a transaction returned an error, but a read showed its changes
+
+	Overwritten []string // keys that another client changed after their step, and before the last step
 }
 
 // step is the changes from..to-1 of a plan, as one transaction.
 type step struct {
 	plan     *Plan
 	from, to int
+	kept     []Entry // unchanged keys that must still have their revisions
+	frozen   bool    // the exclusive prefixes must have no modified key, besides no created key
 }
 
 func (t step) changes() []Change { return t.plan.Changes[t.from:t.to] }
@@ -64,22 +68,31 @@ func modOf(e *Entry) int64 {
 	return e.Mod
 }
 
+func modifiedAt(key string, rev int64) *pb.Compare {
+	return &pb.Compare{Key: []byte(key), Target: pb.Compare_MOD, TargetUnion: &pb.Compare_ModRevision{ModRevision: rev}}
+}
+
 func (t step) request() *pb.TxnRequest {
 	r := &pb.TxnRequest{}
 	for _, c := range t.changes() {
 		key := []byte(c.Key)
-		r.Compare = append(r.Compare, &pb.Compare{Key: key, Target: pb.Compare_MOD, TargetUnion: &pb.Compare_ModRevision{ModRevision: modOf(c.Old)}})
+		r.Compare = append(r.Compare, modifiedAt(c.Key, modOf(c.Old)))
 		op := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}}}
 		if c.New != nil {
 			op.Request = &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: []byte(c.New.Value), Lease: c.New.Lease}}
 		}
 		r.Success = append(r.Success, op)
 	}
+	for _, e := range t.kept {
+		r.Compare = append(r.Compare, modifiedAt(e.Key, e.Mod))
+	}
 	for key, end := range t.exclusive {
-		r.Compare = append(r.Compare, &pb.Compare{
-			Key: []byte(key), RangeEnd: []byte(end), Target: pb.Compare_CREATE, Result: pb.Compare_LESS,
-			TargetUnion: &pb.Compare_CreateRevision{CreateRevision: t.plan.Revision + 1},
-		})
+		c := modifiedAt(key, t.plan.Revision+1)
+		c.RangeEnd, c.Result = []byte(end), pb.Compare_LESS
+		if !t.frozen {
+			c.Target, c.TargetUnion = pb.Compare_CREATE, &pb.Compare_CreateRevision{CreateRevision: t.plan.Revision + 1}
+		}
+		r.Compare = append(r.Compare, c)
 	}
 	return r
 }
@@ -112,30 +125,39 @@ func ExceedsLimit(err error) bool {
 		status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "larger than max")
 }
 
-// Apply writes a plan in one transaction, which succeeds only if every changed key is still as the plan found it.
-// The result is valid also with an error.
+// Apply writes a plan in one transaction, or in steps if the options allow that. After a success, the plan's keys were
+// as wanted at the result's revision, except for keys with a lease and Result.Overwritten. The result is valid also
+// with an error.
 func (s Store) Apply(ctx context.Context, p *Plan, o ApplyOptions) (Result, error) {
 	r := Result{Revision: p.Revision}
 	if len(p.Changes) == 0 {
 		return r, nil
 	}
-	err := s.commit(ctx, step{p, 0, len(p.Changes)}, &r)
-	if large := (*TooLargeError)(nil); !o.Steps || !errors.As(err, &large) {
-		return r, err
+	proven, err := s.applyAtOnce(ctx, p, &r)
+	if o.Steps && errors.As(err, new(*TooLargeError)) {
+		err = s.applyInSteps(ctx, p, o.Progress, &r)
 	}
+	undisturbed := r.Revision == p.Revision+int64(r.Steps) // no other client has written any key
+	if err == nil && (r.Verified || !proven && !undisturbed) {
+		err = p.readBack(ctx, &r)
+	}
+	return r, err
+}
+
+func (s Store) applyInSteps(ctx context.Context, p *Plan, progress func(done, total int), r *Result) error {
 	steps, err := s.split(ctx, p)
 	if err != nil {
-		return r, err
+		return err
 	}
 	for _, t := range steps {
-		if err := s.commit(ctx, t, &r); err != nil {
-			return r, err
+		if err := s.commit(ctx, t, r); err != nil {
+			return err
 		}
-		if o.Progress != nil {
-			o.Progress(r.Applied, len(p.Changes))
+		if progress != nil {
+			progress(r.Applied, len(p.Changes))
 		}
 	}
-	return r, nil
+	return nil
 }
 
 // split divides a plan into steps that the server accepts. It sends each step with a comparison that can't hold, so
@@ -143,7 +165,7 @@ func (s Store) Apply(ctx context.Context, p *Plan, o ApplyOptions) (Result, erro
 func (s Store) split(ctx context.Context, p *Plan) (steps []step, err error) {
 	most := max(opsDefault-len(p.Exclusive), opsDefault/2) // each exclusive prefix of a step takes one comparison
 	for from, n := 0, most; from < len(p.Changes); {
-		t := step{p, from, min(from+n, len(p.Changes))}
+		t := step{plan: p, from: from, to: min(from+n, len(p.Changes))}
 		trial := t.request()
 		trial.Compare[0].TargetUnion = &pb.Compare_ModRevision{ModRevision: -1}
 		switch _, err := s.send(ctx, trial); {

@@ -49,7 +49,7 @@ func TestRollback(t *testing.T) {
 
 	p := must(f.PlanRollback(ctx, Selection{{Key: "p/", Prefix: true}}, to, 0, false))
 	r := must(f.Apply(ctx, p, ApplyOptions{}))
-	if r != (Result{Applied: 4, Steps: 1, Revision: p.Revision + 1}) || p.Unchanged != 1 || !slices.Equal(p.Leased, []string{"p/expired", "p/held"}) {
+	if !cmp.Equal(r, Result{Applied: 4, Steps: 1, Revision: p.Revision + 1}) || p.Unchanged != 1 || !slices.Equal(p.Leased, []string{"p/expired", "p/held"}) {
 		t.Errorf("result %+v of plan %+v", r, p)
 	}
 	f.wantValues("p", map[string]string{"p/changed": "1", "p/empty": "", "p/same": "s", "p/\xff\x00": "\x00\xfe", "p/held": "2", "p0": "outside"})

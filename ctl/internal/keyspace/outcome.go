@@ -91,7 +91,7 @@ func (t step) named(err error) error {
 // conflict looks for the keys that made a step fail. The conflict is certain even if these reads fail.
 func (s Store) conflict(ctx context.Context, t step) error {
 	var keys []string
-	found, _, _ := s.lookUp(ctx, t.keys())
+	found, _, _ := s.lookUp(ctx, t.keys(), 0)
 	for i, now := range found {
 		if c := t.changes()[i]; modOf(now) != modOf(c.Old) {
 			keys = append(keys, c.Key)
@@ -141,7 +141,7 @@ func refused(err error) bool {
 // effect. A full database is such an error: etcd applies the write that exceeds the quota, and then reports failure.
 func (s Store) verify(ctx context.Context, t step, cause error) (int64, error) {
 	unknown := &UnknownError{Changes: t.to - t.from, Err: cause}
-	found, rev, err := s.lookUp(ctx, t.keys())
+	found, rev, err := s.lookUp(ctx, t.keys(), 0)
 	if err != nil {
 		return 0, unknown
 	}

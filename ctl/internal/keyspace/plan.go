@@ -13,8 +13,49 @@ type Plan struct {
 	Changes     []Change      // in key order; New has only the key, the value and the lease to write
 	Unchanged   int           // keys that already have the wanted value
 	Leased      []string      // keys that differ, but are left alone because of a lease
+	Expiring    []string      // keys that get or have the wanted value, but keep a lease that the source doesn't have
 	Exclusive   []Scope       // disjoint prefixes with changes; a key created in such a prefix after Revision is a conflict
 	UnchangedIn map[Scope]int // Unchanged, for each scope of the plan's selection
+
+	kept      []Entry             // the first unchanged keys without a lease; only Key and Mod are set
+	held      map[string]bool     // keys that have a lease, but none in the source
+	hasLeases bool                // some current key has a lease
+	hasGaps   bool                // Changes, kept and Exclusive don't cover the selection
+	withdrawn []func(Change) bool // select the changes that the caller doesn't want
+	planAt    planner
+}
+
+// planner makes a plan from the state at a revision (0: the latest).
+type planner func(ctx context.Context, at int64) (*Plan, error)
+
+// run makes a plan that can be made again at another revision.
+func (planAt planner) run(ctx context.Context, at int64) (*Plan, error) {
+	p, err := planAt(ctx, at)
+	if err == nil {
+		p.planAt = planAt
+	}
+	return p, err
+}
+
+// again makes the same plan from the state at another revision.
+func (p *Plan) again(ctx context.Context, at int64) (*Plan, error) {
+	q, err := p.planAt.run(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	for _, unwanted := range p.withdrawn {
+		q.withdraw(unwanted)
+	}
+	return q, nil
+}
+
+// withdraw removes some changes, and returns their number.
+func (p *Plan) withdraw(unwanted func(Change) bool) int {
+	before := len(p.Changes)
+	p.Changes = slices.DeleteFunc(p.Changes, unwanted)
+	p.withdrawn = append(p.withdrawn, unwanted)
+	p.hasGaps = p.hasGaps || len(p.Changes) < before
+	return before - len(p.Changes)
 }
 
 // ManyChanges reports whether the plan has more operations than a server accepts in one transaction by default.
@@ -22,35 +63,45 @@ func (p *Plan) ManyChanges() bool { return len(p.Changes)+len(p.Exclusive) > ops
 
 // Keep withdraws the changes of some keys in a scope, and counts these keys as unchanged.
 func (p *Plan) Keep(scope Scope, keys map[string]bool) {
-	before := len(p.Changes)
-	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return keys[c.Key] })
-	p.Unchanged += before - len(p.Changes)
-	p.UnchangedIn[scope] += before - len(p.Changes)
+	n := p.withdraw(func(c Change) bool { return keys[c.Key] })
+	p.Unchanged += n
+	p.UnchangedIn[scope] += n
 }
 
 // OnlyMissing withdraws every change of an existing key, and lets other clients create keys in the plan's prefixes. It
 // returns the keys that would have been overwritten.
 func (p *Plan) OnlyMissing() (kept []string) {
-	var additions []Change
 	for _, c := range p.Changes {
-		if c.Old == nil {
-			additions = append(additions, c)
-		} else if c.New != nil {
+		if c.Old != nil && c.New != nil {
 			kept = append(kept, c.Key)
 		}
 	}
-	p.Changes, p.Exclusive = additions, nil
+	p.withdraw(func(c Change) bool { return c.Old != nil })
+	p.Exclusive = nil
 	return kept
 }
 
 // add records one key. A key with a lease on either side belongs to a running program, and is changed only if leased
 // is set. Such a key keeps its current lease and never gets another, which may have expired or be of another cluster.
 func (p *Plan) add(c Change, leased bool) {
+	same := sameValue(c.Old, c.New)
+	p.hasLeases = p.hasLeases || hasLease(c.Old)
+	if hasLease(c.Old) && c.New != nil && !hasLease(c.New) {
+		p.held[c.Key] = true
+	}
+	if p.held[c.Key] && (same || leased) {
+		p.Expiring = append(p.Expiring, c.Key)
+	}
 	switch {
-	case sameValue(c.Old, c.New):
+	case same && !hasLease(c.Old) && len(p.kept) < opsDefault:
 		p.Unchanged++
-	case !leased && (c.Old != nil && c.Old.Lease != 0 || c.New != nil && c.New.Lease != 0):
+		p.kept = append(p.kept, Entry{Key: c.Key, Mod: c.Old.Mod})
+	case same:
+		p.Unchanged++
+		p.hasGaps = true
+	case !leased && (hasLease(c.Old) || hasLease(c.New)):
 		p.Leased = append(p.Leased, c.Key)
+		p.hasGaps = true
 	default:
 		if c.New != nil {
 			c.New = &Entry{Key: c.Key, Value: c.New.Value}
@@ -62,9 +113,11 @@ func (p *Plan) add(c Change, leased bool) {
 	}
 }
 
+func newPlan() *Plan { return &Plan{UnchangedIn: map[Scope]int{}, held: map[string]bool{}} }
+
 // plan plans to make the selection, as of revision at, equal to wanted.
 func (s Store) plan(ctx context.Context, keys Selection, at int64, wanted source, leased bool) (*Plan, error) {
-	p, current, unchanged := &Plan{UnchangedIn: map[Scope]int{}}, s.cursor(keys, at), make([]int, len(keys))
+	p, current, unchanged := newPlan(), s.cursor(keys, at), make([]int, len(keys))
 	err := join(ctx, current.next, wanted, func(c Change) error {
 		p.add(c, leased)
 		for i, scope := range keys {
@@ -80,9 +133,13 @@ func (s Store) plan(ctx context.Context, keys Selection, at int64, wanted source
 	var exclusive Selection
 	for i, scope := range keys {
 		p.UnchangedIn[scope] = unchanged[i]
-		// A transaction can't compare a pattern, and the prefix before the wildcard may get unrelated keys all the time.
-		if scope.Prefix && scope.Pattern == "" && slices.ContainsFunc(p.Changes, func(c Change) bool { return scope.Has(c.Key) }) {
+		changed := slices.ContainsFunc(p.Changes, func(c Change) bool { return scope.Has(c.Key) })
+		switch {
+		case !scope.Prefix && (changed || unchanged[i] > 0):
+		case scope.Pattern == "" && changed:
 			exclusive = append(exclusive, scope)
+		default: // a transaction can't compare a pattern, and the prefix before the wildcard may get unrelated keys all the time
+			p.hasGaps = true
 		}
 	}
 	p.Revision, p.Exclusive = current.rev, exclusive.Ranges()
@@ -94,12 +151,16 @@ func (s Store) PlanRollback(ctx context.Context, keys Selection, to, at int64, l
 	if to < 1 {
 		return nil, fmt.Errorf("revision %d is invalid: revisions start at 1", to)
 	}
-	return s.plan(ctx, keys, at, s.cursor(keys, to).next, leased)
+	return planner(func(ctx context.Context, at int64) (*Plan, error) {
+		return s.plan(ctx, keys, at, s.cursor(keys, to).next, leased)
+	}).run(ctx, at)
 }
 
 // PlanRestore plans to make the selection equal to entries, which must be sorted and within the selection.
 func (s Store) PlanRestore(ctx context.Context, keys Selection, entries []Entry, leased bool) (*Plan, error) {
-	return s.plan(ctx, keys, 0, sourceOf(entries), leased)
+	return planner(func(ctx context.Context, at int64) (*Plan, error) {
+		return s.plan(ctx, keys, at, sourceOf(entries), leased)
+	}).run(ctx, 0)
 }
 
 // PlanImport plans to write entries, whose keys must be distinct. If prune is set, the entries must lie in that
@@ -115,13 +176,16 @@ func (s Store) PlanImport(ctx context.Context, entries []Entry, prune *Scope, le
 	if prune != nil {
 		return s.PlanRestore(ctx, Selection{*prune}, entries, leased)
 	}
-	found, rev, err := s.lookUp(ctx, keys)
-	if err != nil {
-		return nil, err
-	}
-	p := &Plan{Revision: rev}
-	for i, old := range found {
-		p.add(Change{Key: keys[i], Old: old, New: &entries[i]}, leased)
-	}
-	return p, nil
+	return planner(func(ctx context.Context, at int64) (*Plan, error) {
+		found, rev, err := s.lookUp(ctx, keys, at)
+		if err != nil {
+			return nil, err
+		}
+		p := newPlan()
+		p.Revision = rev
+		for i, old := range found {
+			p.add(Change{Key: keys[i], Old: old, New: &entries[i]}, leased)
+		}
+		return p, nil
+	}).run(ctx, 0)
 }

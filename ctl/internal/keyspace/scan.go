@@ -155,8 +155,15 @@ func sameValue(a, b *Entry) bool {
 	return a.Value == b.Value
 }
 
-// Diff calls each, in key order, for the keys whose existence or value differs between two revisions. It returns the
-// second revision, which is the latest if to is 0.
+func hasLease(e *Entry) bool { return e != nil && e.Lease != 0 }
+
+// OnlyGainsLease reports whether a permanent key gets a lease, and keeps its value.
+func (c Change) OnlyGainsLease() bool {
+	return sameValue(c.Old, c.New) && !hasLease(c.Old) && hasLease(c.New)
+}
+
+// Diff calls each, in key order, for the keys whose existence or value differs between two revisions, and for the keys
+// that have only gained a lease. It returns the second revision, which is the latest if to is 0.
 func (s Store) Diff(ctx context.Context, keys Selection, from, to int64, each func(Change) error) (int64, error) {
 	after := s.cursor(keys, to)
 	err := diff(ctx, s.cursor(keys, from).next, after.next, each)
@@ -177,7 +184,7 @@ func DiffEntries(before, after []Entry, each func(Change) error) error {
 
 func diff(ctx context.Context, before, after source, each func(Change) error) error {
 	return join(ctx, before, after, func(c Change) error {
-		if sameValue(c.Old, c.New) {
+		if sameValue(c.Old, c.New) && !c.OnlyGainsLease() {
 			return nil
 		}
 		return each(c)
@@ -187,8 +194,8 @@ func diff(ctx context.Context, before, after source, each func(Change) error) er
 // opsDefault is the default of the server's --max-txn-ops. No request reveals the actual limit.
 const opsDefault = 128
 
-// lookUp reads single keys at one revision, the latest. It returns an entry or nil for each key, and the revision.
-func (s Store) lookUp(ctx context.Context, keys []string) (found []*Entry, rev int64, err error) {
+// lookUp reads single keys at one revision (0: the latest). It returns an entry or nil for each key, and the revision.
+func (s Store) lookUp(ctx context.Context, keys []string, rev int64) (found []*Entry, _ int64, _ error) {
 	for n := opsDefault; len(keys) > 0; {
 		var gets []clientv3.Op
 		for _, key := range keys[:min(n, len(keys))] {

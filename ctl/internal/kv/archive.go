@@ -64,6 +64,15 @@ func (f *archiveFlags) read(keys keyspace.Selection, t archive.Target, exact boo
 	return entries, restored.Point, nil
 }
 
+// flagsFor returns the flags of a rollback to a point. Several histories can have the point's revision.
+func (f *archiveFlags) flagsFor(point archive.Point) string {
+	flags := fmt.Sprintf("--to %d", point.Revision)
+	if f.history == "" && len(f.Histories) > 1 {
+		flags += " --history " + point.History
+	}
+	return flags
+}
+
 func entryOf(kv mvcc.KeyValue) keyspace.Entry {
 	return keyspace.Entry{Key: string(kv.Key), Value: string(kv.Value), Create: kv.CreateRevision, Mod: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
 }

@@ -25,6 +25,7 @@ type diff struct {
 	authors authors
 	changes tally
 	empty   keyspace.Selection // the scopes in which no key has been found
+	leased  []string           // the keys that have only gained a lease
 }
 
 func newDiff() *cobra.Command {
@@ -82,6 +83,9 @@ func (d *diff) run(cmd *cobra.Command, args []string) (err error) {
 	}
 	for _, scope := range d.empty {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: no key has the %v at revision %d or %d: %s\n", scope, from, to, adviceForEmpty(scope))
+	}
+	if n := len(d.leased); n > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s kept the value, but gained a lease: %s\n", count(n, "key"), nameKeys(d.leased))
 	}
 	if !d.out.JSON {
 		_, err = fmt.Fprintf(d.out.W, "From revision %d to %d: %v.\n", from, to, d.changes)
@@ -144,6 +148,10 @@ func (d *diff) found(key string) {
 
 func (d *diff) print(c keyspace.Change) error {
 	d.found(c.Key)
+	if c.OnlyGainsLease() {
+		d.leased = append(d.leased, c.Key)
+		return nil
+	}
 	by := d.authors.of(c.Key, c.New)
 	if d.changes[c.Kind()]++; d.out.JSON {
 		return d.out.Print(changeObject(c, by), "")

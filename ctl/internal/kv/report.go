@@ -53,7 +53,7 @@ func (r report) outcome() string {
 		return "dry-run"
 	case errors.As(r.err, new(*keyspace.UnknownError)):
 		return "unknown"
-	case errors.As(r.err, new(*keyspace.ConflictError)):
+	case isConflict(r.err):
 		return "conflict"
 	case r.err != nil:
 		return "failed"
@@ -63,18 +63,24 @@ func (r report) outcome() string {
 	return "applied"
 }
 
+func keyObjects(keys []string) []object {
+	list := []object{}
+	for _, key := range keys {
+		list = append(list, object{}.with("key", key))
+	}
+	return list
+}
+
 func (r report) object() object {
-	changes, leased := []object{}, []object{}
+	changes := []object{}
 	for _, c := range r.plan.Changes {
 		changes = append(changes, changeObject(c, r.authors.of(c.Key, c.Old)))
 	}
-	for _, key := range r.plan.Leased {
-		leased = append(leased, object{}.with("key", key))
-	}
 	o := object{
-		"outcome": r.outcome(), "changes": changes, "unchanged": r.plan.Unchanged, "leased": leased,
+		"outcome": r.outcome(), "changes": changes, "unchanged": r.plan.Unchanged, "leased": keyObjects(r.plan.Leased),
 		"applied": r.Applied, "transactions": r.Steps, "base_revision": r.plan.Revision, "revision": max(r.Revision, r.plan.Revision),
 		"warnings": append([]string{}, r.warnings...), "undo": r.undo,
+		"expiring": keyObjects(r.plan.Expiring), "overwritten": keyObjects(r.Overwritten),
 	}
 	if r.point != nil {
 		o["point"] = r.point

@@ -66,6 +66,9 @@ func (f *changeFlags) rollBack(cmd *cobra.Command, keys keyspace.Selection, to a
 		if err != nil {
 			return err
 		}
+		if to.Time != 0 {
+			f.fixedPoint = past.flagsFor(point)
+		}
 		to.Revision, f.archived.point = point.Revision, &point
 		plan = func(ctx context.Context, s keyspace.Store) (_ *keyspace.Plan, err error) {
 			if f.archived.authors, err = past.liveAuthors(ctx, s, keys, point); err != nil {

@@ -132,13 +132,15 @@ export function confirmRollback(key, prefix, revision, written = revision) {
       body: [
         plan.count ? h("p", {}, "The rollback ", ...countsView(plan, true), `. A rollback to revision ${plan.revision} undoes it.`) : h("p", {}, "There is nothing to roll back."),
         plan.leased > 0 && banner("warn", `${plural(plan.leased, "key")} with a lease ${plan.leased === 1 ? "differs, and is" : "differ, and are"} left alone.`),
+        plan.expiring && banner("warn", `These keys have gained a lease, which the rollback does not remove: ${plan.expiring}. To keep such a key, remove its TTL.`),
         ...changesView(plan, true),
       ],
       action: plan.count ? `Roll back ${plural(plan.count, "key")}${deleted ? `, deleting ${deleted.toLocaleString("en")}` : ""}` : undefined,
       apply: async steps => {
         const outcome = await call("rollback", {...request, seen: plan.revision, steps});
         go({revision: 0});
-        return outcome.count ? `Rolled back ${plural(outcome.count, "key")} at revision ${outcome.revision}.` : "The rollback is already in effect.";
+        const overwritten = outcome.overwritten ? ` Another client has already changed ${outcome.overwritten} again.` : "";
+        return outcome.count ? `Rolled back ${plural(outcome.count, "key")} at revision ${outcome.revision}.${overwritten}` : "The rollback is already in effect.";
       },
     };
   }, option);
