@@ -2,8 +2,11 @@ package admin
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -22,7 +25,8 @@ Use --live to decide whether to restart a member.
 
 A member is ready once it serves clients and its vote counts. The probe needs no login.
 As in etcd, a NOSPACE alarm doesn't fail the probe, because reads and deletes still work.
-Each endpoint is checked separately; "holdfast status" compares the endpoints.`
+Each endpoint is checked separately. If endpoints that pass belong to different clusters or
+lineages, the command warns, but keeps its exit code; "holdfast status" fails in that case.`
 
 func newHealth() *cobra.Command {
 	var (
@@ -51,18 +55,43 @@ func newHealth() *cobra.Command {
 		if live {
 			path = "/livez"
 		}
-		probe := conn.NewProber(path, config)
-		ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
-		defer cancel()
-		problems := make([]error, len(f.Members()))
-		var work sync.WaitGroup
-		for i, e := range f.Members() {
-			work.Go(func() { problems[i] = withRemedy(probe.Ask(ctx, e)) })
-		}
-		work.Wait()
-		return cli.ExitWith(cli.ExitUnavailable, errors.Join(problems...))
+		histories, err := probeAll(cmd.Context(), &f, config, path)
+		warnOfSeveralClusters(cmd.ErrOrStderr(), f.Members(), histories)
+		return cli.ExitWith(cli.ExitUnavailable, err)
 	})
 	return cmd
+}
+
+// probeAll requests a probe from each endpoint. If there are several, it also returns the history of each endpoint that passes.
+func probeAll(ctx context.Context, f *conn.Flags, secure *tls.Config, path string) ([]conn.History, error) {
+	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+	defer cancel()
+	probe, endpoints := conn.NewProber(path, secure), f.Members()
+	problems, histories := make([]error, len(endpoints)), make([]conn.History, len(endpoints))
+	var work sync.WaitGroup
+	for i, e := range endpoints {
+		work.Go(func() {
+			problems[i] = withRemedy(probe.Ask(ctx, e))
+			if problems[i] == nil && len(endpoints) > 1 {
+				histories[i] = conn.HistoryOf(f.FetchReport(ctx, secure, e))
+			}
+		})
+	}
+	work.Wait()
+	return histories, errors.Join(problems...)
+}
+
+// warnOfSeveralClusters lists the endpoints' known histories, if any two differ.
+func warnOfSeveralClusters(w io.Writer, endpoints []string, histories []conn.History) {
+	if !slices.ContainsFunc(histories, func(h conn.History) bool { return slices.ContainsFunc(histories, h.ForeignTo) }) {
+		return
+	}
+	fmt.Fprintln(w, "Warning: the endpoints don't form one cluster, so they have different data; run holdfast status with the same endpoints")
+	for i, h := range histories {
+		if h.Cluster != "" {
+			fmt.Fprintf(w, "  %s: %s\n", endpoints[i], cli.Visible(h.Describe()))
+		}
+	}
 }
 
 // withRemedy adds the next step to the response of a member that is not ready.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
 // TestHealth asks a member that lives and has lost its majority, and one that isn't there.
@@ -37,6 +38,23 @@ func TestHealth(t *testing.T) {
 		}
 		if code != c.code || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%q: exit code %d, %v; want %d", c.args, code, err, c.code)
+		}
+	}
+}
+
+func TestHealthWarnsOfSeveralClusters(t *testing.T) {
+	pair, other := servertest.Start(t, 2), servertest.Start(t, 1)
+	withoutReport := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer withoutReport.Close()
+	for third, warns := range map[string]bool{other.Addr(0): true, withoutReport.URL: false} {
+		var stdout, stderr strings.Builder
+		cmd := newHealth()
+		cmd.SetOut(&stdout)
+		cmd.SetErr(&stderr)
+		cmd.SetArgs([]string{"--live", "--timeout", "1m", "--endpoints", strings.Join(append(pair.Endpoints(), third), ",")})
+		err := cmd.Execute()
+		if err != nil || stdout.Len() > 0 || warns != (stderr.Len() > 0) || warns && !strings.Contains(stderr.String(), third+": cluster ") {
+			t.Errorf("with %s: %v\n%s%s", third, err, &stdout, &stderr)
 		}
 	}
 }

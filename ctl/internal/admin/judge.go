@@ -207,15 +207,13 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 	case errors.As(r.problem, &answer):
 		r.Next = "correct this command's flags"
 	case r.problem == errNotStarted:
-		r.State = "new"
-		r.Next = "start the member; if it was already started, check its log" +
-			"\nafter a restore or recovery, keep its settings; if the member still has the old data, run " + advice.SetAside +
-			"\nif the member was added, use the settings that holdfast member add printed"
-		if quorum {
-			r.Next += ", or undo the addition: holdfast member remove " + r.ID
-		}
+		r.State, r.Next = "new", r.startNew(rows, quorum)
 	case r.problem == errOtherData:
-		r.State, r.Reason, r.Next = "waiting", reason.OtherCluster, "stop the member, and on its machine run "+advice.SetAside
+		r.State, r.Reason = "waiting", reason.OtherCluster
+		r.Next = advice.For(reason.OtherCluster)
+		if recovered(rows) {
+			r.Next = "stop the member, and on its machine run " + advice.SetAside
+		}
 	case waits:
 		r.set("waiting", cause)
 		if cause.Code == reason.Rejoining && quorum {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/member/reason"
 )
@@ -85,4 +86,28 @@ func describeSplit(rows []memberStatus) string {
 		texts = append(texts, fmt.Sprintf("%s (%s, revision %d)", strings.Join(labels, ", "), side[0].history(), side[0].Revision))
 	}
 	return fmt.Sprintf("%d leaders accept writes independently, each with its own quorum: %s", len(sides), strings.Join(texts, "; "))
+}
+
+// recoveredRevisionMin is a lower bound of the revision after holdfast restore or recover (server/revision.go).
+const recoveredRevisionMin = 1e9
+
+// recovered reports whether the listed cluster is known to continue earlier data. Otherwise its members may have
+// created it on empty disks, and a member that has never been part of it may have the only copy of the real cluster.
+func recovered(rows []memberStatus) bool {
+	return slices.ContainsFunc(rows, func(r memberStatus) bool { return !r.outsider && r.Revision >= recoveredRevisionMin })
+}
+
+// startNew is the next step for a listed member that has never started in this cluster. Its disk is unknown. A start is
+// safe with any data: the member compares its history with the cluster's, and waits if the two differ.
+func (r *memberStatus) startNew(rows []memberStatus, quorum bool) string {
+	oldData := advice.MayHaveLastCopy
+	if recovered(rows) {
+		oldData = "after a restore or recovery, keep its settings; if the member still has the old data, run " + advice.SetAside
+	}
+	next := "start the member; if it was already started, check its log\n" + oldData +
+		"\nif the member was added, use the settings that holdfast member add printed"
+	if quorum {
+		next += ", or undo the addition: holdfast member remove " + r.ID
+	}
+	return next
 }

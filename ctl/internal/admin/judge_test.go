@@ -35,6 +35,7 @@ func noting(notes ...string) func(*memberStatus) {
 func TestJudge(t *testing.T) {
 	down := errors.New("nobody listens")
 	leads := func(r *memberStatus) { r.leader = "2" }
+	restored := func(r *memberStatus) { r.Revision = 794067937692 }
 	added := []memberStatus{rowOfMember(2, "b", leads), rowOfMember(3, "c", leads), rowOfMember(4, "", silent(errNotStarted)), rowOfMember(5, "", silent(errNotStarted))}
 	for _, c := range []struct {
 		name  string
@@ -53,8 +54,9 @@ func TestJudge(t *testing.T) {
 		{"never started", []memberStatus{rowOfMember(1, "", silent(errNotStarted)), rowOfMember(2, "b"), rowOfMember(3, "c")}, "new", "member remove 1"},
 		{"one of three is away, and two were added", append([]memberStatus{rowOfMember(1, "a", silent(down))}, added...), "away", "member replace a"},
 		{"one that was left, and two were added", append([]memberStatus{rowOfMember(1, "a", noting("etcdserver: no leader")), rowOfMember(2, "b", silent(down))}, added[2:]...), "leaderless", "too few members respond"},
-		{"left out of a restore", []memberStatus{rowOfMember(1, "", silent(errNotStarted)), rowOfMember(2, "b"), rowOfMember(3, "c")}, "new", "recover --set-aside DIR"},
-		{"left out of a restore, and running", []memberStatus{rowOfMember(1, "", silent(errOtherData)), rowOfMember(2, "b"), rowOfMember(3, "c")}, "waiting", "recover --set-aside DIR"},
+		{"left out of a restore", []memberStatus{rowOfMember(1, "", silent(errNotStarted)), rowOfMember(2, "b", restored), rowOfMember(3, "c")}, "new", "recover --set-aside DIR"},
+		{"left out of a restore, and running", []memberStatus{rowOfMember(1, "", silent(errOtherData)), rowOfMember(2, "b", restored), rowOfMember(3, "c")}, "waiting", "on its machine run holdfast recover --set-aside DIR"},
+		{"running beside a cluster that may be empty", []memberStatus{rowOfMember(1, "", silent(errOtherData)), rowOfMember(2, "b"), rowOfMember(3, "c")}, "waiting", "last copy"},
 		{"not serving yet", []memberStatus{rowOfMember(1, "a", silent(&conn.WaitingError{Address: "x", Reason: "waiting for the other members: none can be reached"})), rowOfMember(2, "b", silent(down))}, "waiting", "start the other members"},
 		{"an emptied disk", []memberStatus{rowOfMember(1, "a", silent(errWaits)), rowOfMember(2, "b"), rowOfMember(3, "c")}, "waiting", "takes seconds"},
 		{"emptied disks", []memberStatus{rowOfMember(1, "a", silent(errWaits)), rowOfMember(2, "b", silent(errWaits)), rowOfMember(3, "c")}, "waiting", "start the others"},

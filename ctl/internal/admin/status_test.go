@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -190,5 +191,18 @@ func TestEventsPrecedeFindings(t *testing.T) {
 	event, finding := strings.Index(page.String(), "b was paused"), strings.Index(page.String(), "a is away")
 	if event < 0 || finding < event {
 		t.Errorf("the event must precede the finding:\n%s", page.String())
+	}
+}
+
+func TestStatusKeepsTheLastCopy(t *testing.T) {
+	cluster := servertest.Start(t, 3)
+	cluster.Stop(0, 1, 2)
+	if err := errors.Join(os.RemoveAll(cluster.Config(1).DataDir), os.RemoveAll(cluster.Config(2).DataDir)); err != nil {
+		t.Fatal(err)
+	}
+	cluster.Restart(1, 2)
+	out, err := holdfast(t, "status", "--timeout", "1m", "--endpoints", strings.Join(cluster.Endpoints(1, 2), ","))
+	if cli.ExitCode(err) != cli.ExitUnavailable || !strings.Contains(out, "last copy") || !strings.Contains(out, "Diverged histories") || strings.Contains(out, "--set-aside") {
+		t.Errorf("%v:\n%s", err, out)
 	}
 }

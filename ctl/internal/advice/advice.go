@@ -25,6 +25,10 @@ const (
 		"\nneither way deletes data: holdfast salvage exports the side that was set aside"
 )
 
+// MayHaveLastCopy is the step for a member that has served before, but is not part of the cluster that the others run.
+const MayHaveLastCopy = "if the member has served before, and nobody has restored or recovered the cluster since: the others may have created a new cluster on empty disks, " +
+	"and the member may have the last copy of the data. Keep its data, stop the clients, and see \"Diverged histories\" in docs/recovery.md"
+
 const finishRestore = "if a restore has reached only some members: stop the rest, run holdfast restore with the same file on each, and start them"
 
 // RestoreAll is the step after a backup from a member's memory.
@@ -48,6 +52,7 @@ var ByCode = map[reason.Code]string{
 	reason.PeersWaiting: startOrRecover,
 	reason.PeerTLS:      "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
 	reason.OtherCluster: "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + SetAside + "\n" + finishRestore +
+		"\n" + MayHaveLastCopy +
 		"\nif a peer reports that it was first started alone: keep this member's data, and follow the advice for that peer",
 	reason.Refused:     "fix what the member reports, and start more of the other members",
 	reason.DiskStalled: "stop no other member, because this one completes no quorum; check the disk: holdfast bench fsync measures its latency",

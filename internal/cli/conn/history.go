@@ -1,9 +1,19 @@
 package conn
 
+import "github.com/holdfast-db/holdfast/internal/member/reason"
+
 // History identifies a history. Either ID is empty if it is unknown.
 type History struct {
 	Cluster string `json:"cluster_id,omitempty"`
 	Lineage string `json:"lineage_id,omitempty"`
+}
+
+// HistoryOf returns the history that a member reports. The report may be nil.
+func HistoryOf(report *reason.Report) History {
+	if report == nil || !report.Serving && report.Lineage == "" { // a member that is starting or rejoining has yet to learn its lineage
+		return History{}
+	}
+	return History{report.Cluster, report.Lineage}
 }
 
 // ForeignTo reports whether two histories are known to differ.

@@ -59,10 +59,7 @@ func (f *Flags) identifyAll(ctx context.Context, config clientv3.Config, earlier
 // historyAt prefers the public report, which needs neither a password nor a quorum. The result is empty after a failure.
 func (f *Flags) historyAt(ctx context.Context, single clientv3.Config) (h History) {
 	if report := f.FetchReport(ctx, single.TLS, single.Endpoints[0]); report != nil {
-		if !report.Serving && report.Lineage == "" { // a member that is starting or rejoining has yet to learn its lineage
-			return History{}
-		}
-		return History{report.Cluster, report.Lineage}
+		return HistoryOf(report)
 	}
 	_ = f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) error {
 		var header metadata.MD
