@@ -44,6 +44,8 @@ type DataCheck struct {
 	Keys      int64  `json:"keys"`
 	// Missing says what is known to have been acknowledged and isn't on this disk.
 	Missing []string `json:"missing,omitempty"`
+	// LaterStart is as in Recovery.
+	LaterStart string `json:"later_start,omitempty"`
 
 	Log       LogCheck          `json:"log"`
 	Snapshots []SnapshotCheck   `json:"snapshots"`
@@ -135,6 +137,7 @@ func (d DataDirs) check(fs disk.FS) (DataCheck, error) {
 		return DataCheck{}, disk.AfterReadErrors(reads.Failed(), err)
 	}
 	c := d.describe(found)
+	c.LaterStart, c.Missing = d.laterStart(fs, c.Missing)
 	if c.ReadErrors = reads.Failed(); c.ReadErrors != nil && c.Reason != "" {
 		c.Reason = disk.ErrUnreadable.Error()
 	}

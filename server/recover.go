@@ -52,6 +52,9 @@ type Recovery struct {
 	Missing []string `json:"missing,omitempty"`
 	// ReadErrors has the first I/O error of each file. Missing data may then be intact.
 	ReadErrors []string `json:"read_errors,omitempty"`
+	// LaterStart describes evidence that the member has run on a newer WAL than the one that was
+	// read. If the evidence is certain, Missing has an entry too.
+	LaterStart string `json:"later_start,omitempty"`
 
 	// NewCluster and NewRevision are those that the member begins with after Recover, and
 	// OldData is where its old data lies.
@@ -174,7 +177,20 @@ func (d DataDirs) locked(f func(disk.FS) error) error {
 }
 
 func (d DataDirs) salvage(fs disk.FS) (*replica.Salvaged, Recovery, error) {
-	return readSalvaged(fs, func(fs disk.FS) (*replica.Salvaged, error) { return replica.Salvage(fs, d.Data, d.log()) })
+	found, r, err := readSalvaged(fs, func(fs disk.FS) (*replica.Salvaged, error) { return replica.Salvage(fs, d.Data, d.log()) })
+	if err == nil {
+		r.LaterStart, r.Missing = d.laterStart(fs, r.Missing)
+	}
+	return found, r, err
+}
+
+// laterStart returns the evidence of a start on a newer WAL. If that start is certain, its writes are added to missing.
+func (d DataDirs) laterStart(fs disk.FS, missing []string) (string, []string) {
+	text, certain := d.folder(fs).LaterStart()
+	if certain {
+		missing = append(missing, "any writes since the member began to use a newer WAL (check --wal-dir)")
+	}
+	return text, missing
 }
 
 func hexID(id raft.NodeID) string { return settings.Hex(uint64(id)) }

@@ -52,6 +52,7 @@ be intact, so check the disk first.`,
 		if err != nil {
 			return walError(err)
 		}
+		warnOfLaterStart(cmd, c.LaterStart)
 		return printCheck(p, &c)
 	})
 	return cmd

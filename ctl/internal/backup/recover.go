@@ -60,7 +60,7 @@ their watches and reload their caches. The old data is kept in DIR/before-recove
 		dirs.Data = filepath.Clean(args[0])
 		switch {
 		case plan:
-			return planRecovery(p, dirs)
+			return planRecovery(cmd, p, dirs)
 		case setAside:
 			return setDataAside(p, dirs)
 		default:
@@ -70,13 +70,14 @@ their watches and reload their caches. The old data is kept in DIR/before-recove
 	return cmd
 }
 
-func planRecovery(p *cli.Printer, dirs server.DataDirs) error {
+func planRecovery(cmd *cobra.Command, p *cli.Printer, dirs server.DataDirs) error {
 	end := createAsOwner("", dirs.Data, dirs.Log)
 	r, err := server.PlanRecovery(dirs)
 	end()
 	if err != nil {
 		return recoverError(err)
 	}
+	warnOfLaterStart(cmd, r.LaterStart)
 	missing := "nothing is known to be missing"
 	if len(r.Missing) > 0 {
 		missing = "missing: " + strings.Join(r.Missing, "; ")
@@ -85,10 +86,18 @@ func planRecovery(p *cli.Printer, dirs server.DataDirs) error {
 		readErrorsText(r.ReadErrors), r.Term, r.Index, r.Revision, r.Committed, r.Member, r.Cluster, lineageText(r.Lineage), missing)
 }
 
+// warnOfLaterStart prints the evidence, if any, that the command has read an outdated WAL.
+func warnOfLaterStart(cmd *cobra.Command, evidence string) {
+	if evidence != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s\n", cli.Visible(evidence))
+	}
+}
+
 func recoverCluster(cmd *cobra.Command, p *cli.Printer, dirs server.DataDirs, o server.RecoverOptions) error {
 	end := createAsOwner("", dirs.Data, dirs.Log)
 	r, err := server.RecoverWith(dirs, o)
 	end()
+	warnOfLaterStart(cmd, r.LaterStart)
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
 		return recoverError(err)
 	}

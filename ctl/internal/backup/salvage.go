@@ -59,6 +59,7 @@ with the same history, use the most up-to-date one according to "holdfast recove
 		if err != nil {
 			return walError(err)
 		}
+		warnOfLaterStart(cmd, r.LaterStart)
 		lacks := cmp.Or(strings.Join(r.Missing, "\n  "), "writes that this disk never received; none are known, but a follower or former leader can lack the latest")
 		return p.Print(r, `%ssaved %s to %s: %s, up to revision %d (%d certainly committed)
 the file may lack:

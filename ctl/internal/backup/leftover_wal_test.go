@@ -1,0 +1,76 @@
+package backup
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/servertest"
+)
+
+// leftoverWAL is a member whose WAL was copied to a separate directory, with one key before that and one key after.
+type leftoverWAL struct {
+	t         *testing.T
+	data, wal string
+}
+
+func newLeftoverWAL(t *testing.T) leftoverWAL {
+	m := leftoverWAL{t, filepath.Join(t.TempDir(), "data"), t.TempDir()}
+	m.put("before", "")
+	for _, file := range append(must(filepath.Glob(filepath.Join(m.data, "*.wal"))), filepath.Join(m.data, "super")) {
+		must(0, os.WriteFile(filepath.Join(m.wal, filepath.Base(file)), must(os.ReadFile(file)), 0o600))
+	}
+	m.put("after", m.wal)
+	return m
+}
+
+func (m leftoverWAL) put(key, walDir string) {
+	cluster := servertest.Start(m.t, 1, func(c *server.Config) { c.DataDir, c.WALDir = m.data, walDir })
+	expectRun(m.t, "put "+key+" v --endpoints "+cluster.Addr(0), 0)
+	cluster.Stop(0)
+}
+
+// setPlace changes the record's WAL directory. Release 0.9 records none.
+func (m leftoverWAL) setPlace(place string) {
+	file, record := filepath.Join(m.data, "member.json"), map[string]json.RawMessage{}
+	must(0, json.Unmarshal(must(os.ReadFile(file)), &record))
+	record["wal_dir"] = must(json.Marshal(place))
+	must(0, os.WriteFile(file, must(json.Marshal(record)), 0o600))
+}
+
+// expect runs each command that reads the data. warning is a part of standard error, or "" if that must be empty.
+func (m leftoverWAL) expect(flags, warning string, missing bool) {
+	m.t.Helper()
+	for _, command := range []string{"check %s", "recover --plan %s", "salvage %s " + filepath.Join(m.t.TempDir(), "saved.db")} {
+		var stdout, stderr strings.Builder
+		root := program.Root()
+		root.SetOut(&stdout)
+		root.SetErr(&stderr)
+		root.SetArgs(strings.Fields(strings.Replace(command, "%s", m.data, 1) + flags))
+		err := root.Execute()
+		if err != nil || !strings.Contains(stderr.String(), warning) || warning == "" && stderr.Len() > 0 || strings.Contains(stdout.String(), "newer WAL") != missing {
+			m.t.Errorf("%s%s: %v; want the warning %q, and missing writes: %v\n%s%s", command, flags, err, warning, missing, &stderr, &stdout)
+		}
+	}
+}
+
+func TestLeftoverWALIsNoticed(t *testing.T) {
+	m := newLeftoverWAL(t)
+	m.expect("", "last started with its WAL in "+m.wal, true)
+	m.expect(" --wal-dir "+m.wal, "", false)
+	expectRun(t, "check -o json "+m.data, 0, `"later_start"`, `"keys":1`)
+	expectRun(t, "recover "+m.data, cli.ExitData, "--wal-dir", "--accept-loss")
+	expectRun(t, "check -o json --wal-dir "+m.wal+" "+m.data, 0, `"keys":2`)
+
+	m.setPlace(".") // a start without --wal-dir was killed before it opened the WAL
+	m.expect("", "", false)
+	m.setPlace("")
+	m.expect("", "records a start that the WAL", false)
+	m.put("later", m.wal)
+	m.setPlace("")
+	m.expect("", "records 2 starts", true)
+}
