@@ -44,6 +44,7 @@ type installation struct {
 	fs            disk.FS
 	dirs          []string // the data directory, and the WAL directory if separate
 	revisionFloor int64    // of a restore; see revision.go
+	raise         int64    // what read has added to the snapshot's revision
 }
 
 func install(command string, cfg Config, file string, o ImportOptions) (r Restored, err error) {
@@ -254,6 +255,7 @@ func (in *installation) prepareWithFloor() (r Restored, err error) {
 	debug.FreeOSMemory() // the snapshot's content is loaded next
 	in.revisionFloor = floorAbove(earlier, time.Now())
 	r.Imported, err = in.prepare()
+	r.SnapshotRevision = r.Revision - in.raise
 	r.RevisionMin = max(r.Revision, in.revisionFloor)
 	r.RevisionsMayRepeat = in.revisionFloor < r.Revision && in.options.RaiseRevision == 0
 	return r, err
@@ -326,6 +328,7 @@ func (in *installation) read(database string, withoutValues bool) (*state.Import
 		}
 		o.Raise = recoveryRaise(revision)
 	}
+	in.raise = o.Raise
 	content, report, err := interchange.Load(database, o)
 	if err != nil {
 		return nil, Imported{}, in.unreadable(err)

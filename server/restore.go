@@ -20,6 +20,8 @@ type Restored struct {
 	// OldRevision is the last revision of that data. It is 0 if the data is unreadable, or is an
 	// earlier restore that has never served.
 	OldRevision int64
+	// SnapshotRevision is the last revision of the snapshot, before the restore has raised it.
+	SnapshotRevision int64
 	// OtherOwner has the peer URLs of the earlier data's member, if they are not this member's.
 	OtherOwner string
 	// RevisionMin is the lowest revision at which the cluster continues, if this member runs when

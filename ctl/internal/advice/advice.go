@@ -31,9 +31,15 @@ const MayHaveLastCopy = "if the member has served before, and nobody has restore
 
 const finishRestore = "if a restore has reached only some members: stop the rest, run holdfast restore with the same file on each, and start them"
 
-// RestoreAll is the step after a backup from a member's memory.
+// RestoreAll is the step after a backup from the memory of a cluster's only member.
 func RestoreAll(file string) string {
 	return "stop all members, run holdfast restore " + file + " on each with its settings, and start them; without the restore, a single member starts empty"
+}
+
+// RestoreUnlessNewer is RestoreAll for a member with peers, whose disks may have later writes.
+func RestoreUnlessNewer(file, revision string) string {
+	return "start the stopped members. If no quorum forms, stop the others and run holdfast check DIR on each: if a disk has " + revision +
+		" or later, continue from the most advanced disk (holdfast recover --help). Only otherwise " + RestoreAll(file)
 }
 
 const renew = "renew the certificate (holdfast cert DIR --renew) or rotate the CA, and replace the files; no restart is needed"
@@ -61,7 +67,7 @@ var ByCode = map[reason.Code]string{
 	reason.MemoryFull: "delete keys and run holdfast compaction REVISION, or raise the memory limit of the members that are full; writes resume automatically" +
 		"\nif a member with enough memory is down: start it, so that a quorum has memory",
 	reason.DataDirRemoved: "if a quorum of the others is healthy: restart the member, and it rejoins" +
-		"\notherwise keep it running, and save its memory with holdfast backup DIR. Then " + RestoreAll("FILE"),
+		"\notherwise keep it running, and save its memory with holdfast backup DIR, with all members in --endpoints. Then " + RestoreUnlessNewer("FILE", "the backup's revision"),
 
 	reason.ConnectionLimit: reason.ConnectionsAdvice,
 

@@ -29,6 +29,7 @@ const (
 // backupResult is what a backup prints.
 type backupResult struct {
 	File     string   `json:"file"`
+	Endpoint string   `json:"endpoint"`
 	Bytes    int64    `json:"bytes"`
 	Revision int64    `json:"revision"`
 	Versions int64    `json:"versions"`
@@ -43,6 +44,14 @@ type backupResult struct {
 	HistoryChangedFrom *backupRecord `json:"history_changed_from,omitempty"`
 	// ForeignEndpoints report another cluster or lineage than this backup's.
 	ForeignEndpoints []string `json:"foreign_endpoints,omitempty"`
+	// NewerEndpoints report a higher revision of this backup's history, but sent no snapshot.
+	NewerEndpoints []newerEndpoint `json:"newer_endpoints,omitempty"`
+	// DivergedFrom is the previous backup with the same IDs, if this backup doesn't continue it despite the revision.
+	DivergedFrom *backupRecord `json:"diverged_from,omitempty"`
+	// Unindexed are the files that this run has found without a record in the index.
+	Unindexed []string `json:"unindexed,omitempty"`
+
+	indexDamage error // why the index was replaced
 }
 
 func newBackup() *cobra.Command {
@@ -53,16 +62,17 @@ func newBackup() *cobra.Command {
 		Use:   "backup DIR",
 		Short: "Save and rotate verified snapshots, or archive every change",
 		Long: `Save a snapshot of the cluster to a timestamped file in DIR and verify it. Only then are
-older backups removed, keeping the newest --keep; other files in DIR are not touched. The
-snapshot contains every write that was acknowledged before the command started.
+older backups removed, keeping the newest --keep; other files in DIR are not touched.
 
-Rotation never removes the newest backup of another cluster or lineage, nor the last backup
-before the revision went backwards. Delete those files when you no longer need them.
+` + sourceHelp + `
+
+Rotation never removes the last backup before a restore, a recovery or a loss of data, nor a
+backup of another cluster. Delete those files when you no longer need them.
 
 The command is meant for cron: it prints one line and exits with 0 only after saving a valid
-backup. It exits with 69 if no member with a quorum is reachable, 65 if the file is damaged,
-and 1 if the backup was saved but its revision is lower than the previous backup's.
-"holdfast restore" restores a cluster from a backup.` + followHelp,
+backup. It exits with 69, and removes no backup, if no member with a quorum is reachable. It
+exits with 65 if the file is damaged, and with 1 if the backup was saved but its revision is
+lower than the previous backup's. "holdfast restore" restores a cluster from a backup.` + followHelp,
 		Example: `  holdfast backup /var/backups/holdfast
   holdfast backup --keep 48 --endpoints 10.0.0.1:2379,10.0.0.2:2379 /mnt/backups
   holdfast backup --follow /var/backups/archive --keep-for 14d`,
@@ -89,9 +99,7 @@ and 1 if the backup was saved but its revision is lower than the previous backup
 		if err != nil {
 			return err
 		}
-		for _, warning := range r.warnings() {
-			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
-		}
+		warn(cmd, r.warnings()...)
 		return errors.Join(p.Print(r, "%s\n", r.summary()), r.problem())
 	})
 	return cmd
@@ -108,30 +116,47 @@ func (r *backupResult) summary() string {
 // warnings don't change the exit code.
 func (r *backupResult) warnings() (list []string) {
 	if r.FromMemory {
-		list = append(list, "the member's data directory was removed or replaced, so this backup was taken from its memory; no older backup was removed. "+
-			"Unless a quorum of the others is healthy, "+advice.RestoreAll(cli.Quoted(r.File)))
+		list = append(list, "the member's data directory was removed or replaced, so this backup was taken from its memory; no older backup was removed"+r.restoreAdvice())
 	}
 	if old := r.HistoryChangedFrom; old != nil {
 		list = append(list, fmt.Sprintf("this backup is of %s, but the previous backup, %s, is of %s: unless the cluster was restored, recovered or forced on purpose, check the members' volumes and --endpoints. The previous backup is kept",
 			r.Describe(), old.Name, old.Describe()))
 	}
-	if len(r.ForeignEndpoints) > 0 {
-		list = append(list, fmt.Sprintf("the endpoints belong to different histories: this backup is of %s, and may lack the writes at %s; run holdfast status, and back up each side",
-			r.Describe(), strings.Join(r.ForeignEndpoints, ", ")))
+	if old := r.DivergedFrom; old != nil {
+		list = append(list, fmt.Sprintf("this backup doesn't continue %s, so writes in that file may be lost: unless the cluster was restored or its disks were reverted on purpose, check the members' volumes. That backup is kept", old.Name))
 	}
-	return list
+	if len(r.Unindexed) > 0 {
+		list = append(list, fmt.Sprintf("%s had no record of %s, so rotation keeps such a file unless a later backup has all its data: delete the files that you no longer need",
+			backupIndexFile, strings.Join(r.Unindexed, ", ")))
+	}
+	return append(list, othersWarnings(r.History, r.ForeignEndpoints, r.NewerEndpoints)...)
+}
+
+// restoreAdvice completes the warning about a backup from memory. It is empty if other data is known to be a better choice.
+func (r *backupResult) restoreAdvice() string {
+	switch {
+	case len(r.NewerEndpoints) > 0, len(r.ForeignEndpoints) > 0, r.WentBackFrom != nil:
+		return ""
+	case r.MayBeStale:
+		return ". Unless a quorum of the others is healthy, " + advice.RestoreUnlessNewer(cli.Quoted(r.File), fmt.Sprintf("revision %d", r.Revision))
+	}
+	return ". To continue, " + advice.RestoreAll(cli.Quoted(r.File))
 }
 
 // problem returns the reason why a saved backup needs the operator's attention.
 func (r *backupResult) problem() (err error) {
 	if r.MayBeStale {
-		err = cli.ExitWith(cli.ExitUnavailable, errors.New("the backup was saved, but no quorum confirmed that it has every acknowledged write: if other members are running, add them to --endpoints and repeat"))
+		err = cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("the backup was saved from %s, but %s", r.Endpoint, staleText))
 	}
 	if old := r.WentBackFrom; old != nil {
-		err = errors.Join(err, fmt.Errorf("the revision went backwards from %d to %d: unless the cluster was restored on purpose, it has lost data; check the members' volumes and --endpoints. The new backup was saved, and %s is kept",
-			old.Revision, r.Revision, filepath.Join(filepath.Dir(r.File), old.Name)))
+		cause := "unless the cluster was restored on purpose, it has lost data; check the members' volumes and --endpoints"
+		if r.MayBeStale {
+			cause = "the member is behind the previous backup, or has lost data"
+		}
+		err = errors.Join(err, fmt.Errorf("the revision went backwards from %d to %d: %s. The new backup was saved, and %s is kept",
+			old.Revision, r.Revision, cause, filepath.Join(filepath.Dir(r.File), old.Name)))
 	}
-	return err
+	return errors.Join(err, r.indexDamage)
 }
 
 func backup(ctx context.Context, f *conn.ClientFlags, dir string, keep int) (r backupResult, err error) {
@@ -154,24 +179,21 @@ func backup(ctx context.Context, f *conn.ClientFlags, dir string, keep int) (r b
 	if err != nil {
 		return r, err
 	}
-	source, err := saveFromAny(ctx, f, config, r.File)
+	saved, err := saveNewest(ctx, &f.Flags, config, r.File, false)
 	if err != nil {
 		return r, err
 	}
 	checked, err := server.VerifySnapshot(r.File)
-	if err == nil && checked.Revision < source.revision {
-		err = fmt.Errorf("the snapshot's revision is %d, but revision %d was acknowledged", checked.Revision, source.revision)
+	if err == nil && checked.Revision < saved.revision {
+		err = fmt.Errorf("the snapshot's revision is %d, but revision %d was acknowledged", checked.Revision, saved.revision)
 	}
 	if err != nil {
 		return r, cli.ExitWith(cli.ExitData, fmt.Errorf("the new backup is damaged and was removed; older backups are kept: %w", errors.Join(err, os.Remove(r.File))))
 	}
 	r.Bytes, r.Revision, r.Versions = checked.Bytes, checked.Revision, checked.Versions
-	r.History, r.FromMemory, r.MayBeStale = source.history, source.fromMemory, !source.current
-	r.ForeignEndpoints = foreignEndpoints(ctx, f, config, source)
-	if r.FromMemory {
-		keep = 0 // copies of one frozen state must not displace the older backups
-	}
-	if err := r.rotate(keep); err != nil {
+	r.Endpoint, r.History, r.FromMemory, r.MayBeStale = saved.endpoint, saved.history, saved.fromMemory, !saved.current
+	r.ForeignEndpoints, r.NewerEndpoints = saved.foreign, saved.newer
+	if err := r.rotate(keep, logCheckAt(ctx, &f.Flags, config, saved.source)); err != nil {
 		return r, fmt.Errorf("saved revision %d to %s, but cannot rotate the older backups: %w", r.Revision, r.File, err)
 	}
 	return r, nil

@@ -1,39 +1,26 @@
 package backup
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-	"time"
 
-	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
+	"github.com/holdfast-db/holdfast/internal/member/feed"
 	"github.com/holdfast-db/holdfast/server"
 )
 
-// backupIndexFile records which history each backup belongs to: etcd's snapshot format has no
-// place for a cluster ID or a lineage ID.
-const backupIndexFile = ".holdfast-backups.json"
-
-type backupRecord struct {
-	Name string `json:"name"`
-	conn.History
-	Revision int64 `json:"revision"`
-	// Protected is the reason why rotation must never remove the backup. The reason is stored
-	// because the later backups that showed it are rotated away.
-	Protected string `json:"protected,omitempty"`
-}
+// Rotation removes a backup only if the next backup with the same cluster ID and lineage continues it. A revert of
+// the disks keeps both IDs, and so does a restore of etcd. Three more signs therefore count as a break: a lower
+// revision, a log that has left the backup's position (logCheck), and contents that contradict each other.
 
 // Reasons why rotation keeps a backup beyond --keep.
 const (
 	keptOtherHistory   = "other-history"
 	keptUnknownHistory = "unknown-history"
 	keptHigherRevision = "higher-revision"
+	keptDiverged       = "diverged"
 	keptUnreadable     = "unreadable"
 )
 
@@ -42,77 +29,145 @@ type protectedBackup struct {
 	Reason string `json:"reason"`
 }
 
-// backupIndex lists a directory's backups in the order in which they were taken, which differs
-// from the order of their names if the clock was set back. The directory is locked.
-type backupIndex struct {
-	Backups    []backupRecord `json:"backups"`
-	dir        string
-	unreadable []protectedBackup
-}
-
-// loadBackupIndex reads the index and reconciles it with the files, except the new backup.
-func loadBackupIndex(dir, newName string) (*backupIndex, error) {
-	x := &backupIndex{dir: dir}
-	text, err := os.ReadFile(filepath.Join(dir, backupIndexFile))
-	if err == nil {
-		err = json.Unmarshal(text, x)
-	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%s is unreadable (%w): move the backups that must stay out of the directory, then remove that file", filepath.Join(dir, backupIndexFile), err)
-	}
-	names, err := disk.OS{}.List(dir)
+// rotate records the new backup, which has been verified, and only then removes superseded backups.
+func (r *backupResult) rotate(keep int, check logCheck) error {
+	dir, name := filepath.Dir(r.File), filepath.Base(r.File)
+	x, err := loadBackupIndex(dir, name)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == newName || !isBackup(name) })
-	x.Backups = slices.DeleteFunc(x.Backups, func(b backupRecord) bool { return !slices.Contains(names, b.Name) })
-	for _, name := range names {
-		if !slices.ContainsFunc(x.Backups, func(b backupRecord) bool { return b.Name == name }) {
-			x.adopt(name)
+	var remove []string
+	added := indexEntry{backupRecord: backupRecord{Name: name, History: r.History, Revision: r.Revision}, verified: true}
+	if last := len(x.Backups) - 1; r.MayBeStale && last >= 0 && x.covers(&x.Backups[last], added) {
+		remove = []string{name} // an outage, during which no backup expires, must not fill the disk with copies
+		r.File = x.path(x.Backups[last].Name)
+	} else {
+		r.DivergedFrom = x.add(added, check)
+	}
+	r.compareWithPrevious(x.Backups)
+	if err := x.save(); err != nil {
+		return err
+	}
+	if r.FromMemory || r.MayBeStale {
+		keep = 0 // copies of one frozen state must not displace the older backups
+	}
+	r.Removed, r.Protected = x.expired(keep)
+	for _, old := range append(remove, r.Removed...) {
+		if err := os.Remove(x.path(old)); err != nil {
+			return err
 		}
 	}
-	return x, nil
+	r.Kept, r.Unindexed, r.indexDamage = len(x.Backups)+len(x.unreadable)-len(r.Removed), x.adopted, x.damage
+	return durable.SyncName(r.File)
 }
 
-// adopt lists a backup that an older release wrote, or that somebody copied into the directory.
-func (x *backupIndex) adopt(name string) {
-	found, err := server.VerifySnapshot(filepath.Join(x.dir, name))
-	if err != nil {
-		x.unreadable = append(x.unreadable, protectedBackup{name, keptUnreadable})
-		return
-	}
-	at := slices.IndexFunc(x.Backups, func(b backupRecord) bool { return b.Name > name })
-	if at < 0 {
-		at = len(x.Backups)
-	}
-	x.Backups = slices.Insert(x.Backups, at, backupRecord{Name: name, Revision: found.Revision})
-}
-
-// add appends the new backup and returns the backup before it, or the zero record.
-func (x *backupIndex) add(added backupRecord) (previous backupRecord) {
-	if n := len(x.Backups); n > 0 {
-		previous = x.Backups[n-1]
-	}
+// add appends the new backup. It returns the previous backup with the same IDs if the new backup has diverged from it.
+func (x *backupIndex) add(added indexEntry, check logCheck) *backupRecord {
 	x.Backups = append(x.Backups, added)
-	for i := range len(x.Backups) - 1 {
-		switch b, next := &x.Backups[i], x.successor(i); {
-		case next != nil && next.Revision < b.Revision:
-			b.Protected = keptHigherRevision
-		case next == nil && b.Cluster == "":
-			b.Protected = keptUnknownHistory
-		}
-	}
-	return previous
-}
-
-// successor returns the next backup of the same history, or nil.
-func (x *backupIndex) successor(i int) *backupRecord {
-	for j := i + 1; j < len(x.Backups); j++ {
-		if x.Backups[j].History == x.Backups[i].History {
-			return &x.Backups[j]
-		}
+	same := x.predecessor(len(x.Backups)-1, added.History)
+	wasOpen := same != nil && same.Protected == ""
+	x.checkLog(check)
+	x.markBreaks()
+	if wasOpen && same.Protected == keptDiverged {
+		return &same.backupRecord
 	}
 	return nil
+}
+
+// compareWithPrevious records how the last of the backups differs from the backup before it.
+func (r *backupResult) compareWithPrevious(backups []indexEntry) {
+	if len(backups) < 2 {
+		return
+	}
+	previous := &backups[len(backups)-2].backupRecord
+	if r.ForeignTo(previous.History) {
+		r.HistoryChangedFrom = previous
+	}
+	if previous.Revision > r.Revision {
+		r.WentBackFrom = previous
+	}
+}
+
+// checkLog checks the last recorded position since the last known break, and records the new backup's position.
+// The backups after that position have none, so a break may follow any of them.
+func (x *backupIndex) checkLog(check logCheck) {
+	added := &x.Backups[len(x.Backups)-1]
+	var open []*indexEntry
+	var earlier feed.Position
+	for i := range slices.Backward(x.Backups[:len(x.Backups)-1]) {
+		b := &x.Backups[i]
+		if b.History != added.History {
+			continue
+		}
+		if b.Protected != "" || earlier != (feed.Position{}) {
+			break
+		}
+		open, earlier = append(open, b), b.Position
+	}
+	diverged, now := check(earlier)
+	added.Position = now
+	for _, b := range open {
+		if diverged && b.Revision <= added.Revision { // markBreaks has a more specific reason for the others
+			b.Protected = keptDiverged
+		} else if diverged {
+			b.Protected = keptHigherRevision
+		}
+	}
+}
+
+// markBreaks protects each backup that its successor doesn't continue.
+func (x *backupIndex) markBreaks() {
+	for i := range x.Backups {
+		switch b, next := &x.Backups[i], x.successor(i); {
+		case b.Protected != "":
+		case next == nil && b.Cluster == "":
+			b.Protected = keptUnknownHistory
+		case next == nil, next.Name == b.ContinuedBy:
+		case next.Revision < b.Revision:
+			b.Protected = keptHigherRevision
+		default:
+			x.compareContents(b, next)
+		}
+	}
+}
+
+// compareContents requires proof if the IDs are unknown, and otherwise only the absence of a contradiction.
+func (x *backupIndex) compareContents(b, next *indexEntry) {
+	s := mayContinue
+	err := errors.Join(x.verify(b), x.verify(next))
+	if err == nil {
+		s, err = compareFiles(x.path(b.Name), x.path(next.Name))
+	}
+	switch {
+	case errors.Is(err, server.ErrBadSnapshot) && b.Cluster != "":
+		// The file may have been encrypted in place, like every other, so the index alone decides.
+	case err != nil:
+		b.unreadable = true
+	case b.Cluster == "" && s != contains:
+		b.Protected = keptUnknownHistory
+	case s == contradicts:
+		b.Protected = keptDiverged
+	default:
+		b.ContinuedBy = next.Name
+	}
+}
+
+func (x *backupIndex) verify(b *indexEntry) (err error) {
+	if !b.verified {
+		_, err = server.VerifySnapshot(x.path(b.Name))
+		b.verified = err == nil
+	}
+	return err
+}
+
+// covers reports whether b is intact, and has all data of the new backup. The bytes of etcd's snapshots differ even
+// if the data doesn't.
+func (x *backupIndex) covers(b *indexEntry, added indexEntry) bool {
+	if b.History != added.History || b.Revision != added.Revision || x.verify(b) != nil {
+		return false
+	}
+	s, err := compareFiles(x.path(added.Name), x.path(b.Name))
+	return err == nil && s == contains
 }
 
 // expired divides the backups before the newest keep (0: all) into those that a later backup of
@@ -122,6 +177,8 @@ func (x *backupIndex) expired(keep int) (remove []string, protected []protectedB
 		switch b := x.Backups[i]; {
 		case b.Protected != "":
 			protected = append(protected, protectedBackup{b.Name, b.Protected})
+		case b.unreadable:
+			protected = append(protected, protectedBackup{b.Name, keptUnreadable})
 		case x.successor(i) == nil:
 			protected = append(protected, protectedBackup{b.Name, keptOtherHistory})
 		default:
@@ -129,51 +186,4 @@ func (x *backupIndex) expired(keep int) (remove []string, protected []protectedB
 		}
 	}
 	return remove, append(protected, x.unreadable...)
-}
-
-func (x *backupIndex) save() error {
-	name := filepath.Join(x.dir, backupIndexFile)
-	file, err := durable.CreatePart(name+".part", 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(json.NewEncoder(file).Encode(x), durable.Sync(file), file.Close()); err != nil {
-		return err
-	}
-	return durable.Rename(file.Name(), name)
-}
-
-// rotate records the new backup, and only then removes superseded backups.
-func (r *backupResult) rotate(keep int) error {
-	dir, name := filepath.Dir(r.File), filepath.Base(r.File)
-	x, err := loadBackupIndex(dir, name)
-	if err != nil {
-		return err
-	}
-	previous := x.add(backupRecord{Name: name, History: r.History, Revision: r.Revision})
-	if r.ForeignTo(previous.History) {
-		r.HistoryChangedFrom = &previous
-	}
-	if previous.Revision > r.Revision {
-		r.WentBackFrom = &previous
-	}
-	if err := x.save(); err != nil {
-		return err
-	}
-	remove, protected := x.expired(keep)
-	for _, old := range remove {
-		if err := os.Remove(filepath.Join(dir, old)); err != nil {
-			return err
-		}
-	}
-	r.Kept, r.Removed, r.Protected = len(x.Backups)+len(x.unreadable)-len(remove), remove, protected
-	return durable.SyncName(r.File)
-}
-
-// isBackup reports whether a name is one that this command gives.
-func isBackup(name string) bool {
-	middle, found := strings.CutPrefix(name, backupPrefix)
-	middle, ended := strings.CutSuffix(middle, backupSuffix)
-	_, err := time.Parse(backupTime, middle)
-	return found && ended && err == nil
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/servertest"
@@ -44,7 +45,7 @@ func TestBackupRotation(t *testing.T) {
 			for i, b := range strings.Fields(c.taken) {
 				r := backupResult{File: backupNamed(dir, 100+i*clock), History: conn.History{Cluster: b[:1], Lineage: b[1:2]}}
 				_, err := fmt.Sscan(b[2:], &r.Revision)
-				if err := errors.Join(err, os.WriteFile(r.File, nil, 0o600), r.rotate(2)); err != nil {
+				if err := errors.Join(err, os.WriteFile(r.File, nil, 0o600), r.rotate(2, noLogCheck)); err != nil {
 					t.Fatal(err)
 				}
 				if r.problem() != nil {
@@ -95,8 +96,9 @@ func TestBackupIntoDirectoryWithoutIndex(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, backupIndexFile), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.rotate(1); err == nil {
-		t.Error("rotated with a damaged index")
+	// File 3 has all data of file 1.
+	if err := r.rotate(1, noLogCheck); err != nil || !slices.Equal(r.Protected, want[1:]) || r.Kept != 3 || !strings.Contains(r.problem().Error(), "was damaged") {
+		t.Errorf("with a damaged index: %+v, %v", r, err)
 	}
 }
 
@@ -159,7 +161,7 @@ func TestBackupWarnsOfOtherHistory(t *testing.T) {
 		warnings         int
 	}{{"A", "", 0}, {"A", "x", 0}, {"A", "y", 1}, {"A", "y", 0}, {"B", "y", 1}} {
 		r := backupResult{File: backupNamed(dir, i), History: conn.History{Cluster: c.cluster, Lineage: c.lineage}, Revision: int64(i)}
-		if err := errors.Join(os.WriteFile(r.File, nil, 0o600), r.rotate(2)); err != nil || len(r.warnings()) != c.warnings {
+		if err := errors.Join(os.WriteFile(r.File, nil, 0o600), r.rotate(2, noLogCheck)); err != nil || len(r.warnings()) != c.warnings {
 			t.Errorf("backup %d: %q, %v", i, r.warnings(), err)
 		}
 	}
@@ -167,5 +169,69 @@ func TestBackupWarnsOfOtherHistory(t *testing.T) {
 	other := servertest.Start(t, 1, func(c *server.Config) { c.InitialClusterToken = "other" }).Addr(0)
 	if r, err := runBackup(t, t.TempDir(), one, other); err != nil || !slices.Equal(r.ForeignEndpoints, []string{other}) || len(r.warnings()) != 1 {
 		t.Errorf("two clusters: %+v, %v", r, err)
+	}
+}
+
+// A member returns to a copy of its directory, and passes its former revision with the same IDs. Compaction leaves no
+// trace in the keys, and the log is longer than before.
+func TestBackupNoticesRevertedMember(t *testing.T) {
+	c := servertest.Start(t, 1)
+	dir, data, copied := t.TempDir(), c.Config(0).DataDir, t.TempDir()
+	backup := func() backupResult {
+		t.Helper()
+		r, err := runBackup(t, dir, c.Addr(0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		saved := time.Now().Unix() // a backup's name has its time in seconds
+		poll.Until(t, "the next second", func() bool { return time.Now().Unix() > saved })
+		return r
+	}
+	put := func(value string, times int) {
+		for range times {
+			succeeds(t, "put", "k", value, "--endpoints", c.Addr(0), "--timeout=60s")
+		}
+	}
+	put("old", 1)
+	first := backup()
+	c.Stop(0)
+	must(0, os.CopyFS(copied, os.DirFS(data)))
+	c.Restart(0)
+	put("precious", 1)
+	last := backup()
+	if last.DivergedFrom != nil || !slices.Equal(last.Removed, []string{filepath.Base(first.File)}) {
+		t.Fatalf("after a restart: %+v", last)
+	}
+	c.Stop(0)
+	must(0, errors.Join(os.RemoveAll(data), os.CopyFS(data, os.DirFS(copied))))
+	c.Restart(0)
+	put("later", 10)
+	succeeds(t, "compaction", "12", "--endpoints", c.Addr(0), "--timeout=60s")
+	kept := []protectedBackup{{filepath.Base(last.File), keptDiverged}}
+	r := backup()
+	if s := must(compareFiles(last.File, r.File)); s != mayContinue {
+		t.Errorf("the files alone show %d, so the log wasn't needed", s)
+	}
+	if !slices.Equal(r.Protected, kept) || r.DivergedFrom == nil || len(r.warnings()) != 1 {
+		t.Errorf("after the revert: %+v", r)
+	}
+	if r := backup(); !slices.Equal(r.Protected, kept) || r.Kept != 2 || len(r.warnings()) > 0 {
+		t.Errorf("the next backup: %+v", r)
+	}
+}
+
+// The files on both sides of a break are moved away, so only the index remembers the break.
+func TestRotationRemembersBreakOfMovedFiles(t *testing.T) {
+	dir := t.TempDir()
+	take := func(second int, revision int64, keep int) backupResult {
+		r := backupResult{File: backupNamed(dir, second), History: conn.History{Cluster: "A"}, Revision: revision}
+		must(0, errors.Join(os.WriteFile(r.File, nil, 0o600), r.rotate(keep, noLogCheck)))
+		return r
+	}
+	take(0, 20, 3)
+	before, after := take(1, 21, 3), take(2, 1, 3)
+	must(0, errors.Join(os.Remove(before.File), os.Remove(after.File)))
+	if r := take(3, 30, 1); !slices.Equal(r.Protected, []protectedBackup{{backupNamed("", 0), keptHigherRevision}}) {
+		t.Errorf("%+v", r)
 	}
 }

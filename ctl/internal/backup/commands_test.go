@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/admin"
@@ -20,4 +21,14 @@ func snapshotWithKey(t *testing.T, value string) string {
 	t.Helper()
 	address := servertest.Start(t, 1).Addr(0)
 	return program.SnapshotWithKey(t, address, value)
+}
+
+func runWithStderr(args ...string) (stdout, stderr string, err error) {
+	var out, errOut strings.Builder
+	root := program.Root()
+	root.SetOut(&out)
+	root.SetErr(&errOut)
+	root.SetArgs(args)
+	err = root.Execute()
+	return out.String(), errOut.String(), err
 }

@@ -28,16 +28,18 @@ func newExport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export FILE",
 		Short: "Save a running member's state as an etcd snapshot",
-		Long: `Save the state of one member, the first of --endpoints, as a snapshot file for
-"etcdutl snapshot restore" or "holdfast import". The member keeps serving writes.
-FILE appears only after the snapshot is complete, verified and synced to disk.`,
+		Long: `Save the state of one member as a snapshot file for "etcdutl snapshot restore" or
+"holdfast import". The member keeps serving writes. FILE appears only after the snapshot
+is complete, verified and synced to disk.
+
+` + sourceHelp,
 		Example: `  holdfast export backup.db
   etcdutl snapshot status backup.db`,
 		Args: cli.ExactArgs(1),
 	}
 	f.Bind(cmd)
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		got, err := connectAndExport(cmd.Context(), &f.Flags, args[0], false)
+		got, err := connectAndExport(cmd, &f.Flags, args[0], false)
 		if err != nil {
 			return err
 		}
@@ -47,17 +49,30 @@ FILE appears only after the snapshot is complete, verified and synced to disk.`,
 	return cmd
 }
 
-func connectAndExport(ctx context.Context, f *conn.Flags, path string, replace bool) (exported, error) {
-	s, err := f.Open(ctx)
+// connectAndExport saves a snapshot, and describes its source on standard error. A missing quorum is no error,
+// because the file may be a rescue.
+func connectAndExport(cmd *cobra.Command, f *conn.Flags, path string, replace bool) (exported, error) {
+	config, err := f.Config(cmd.Context())
 	if err != nil {
 		return exported{}, err
 	}
-	defer s.Close()
-	got, err := export(s.Context, s.Client, path, f.Timeout, replace)
-	if err = s.Explain(err); errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("received nothing from %s for %v: %w", f.Endpoints, f.Timeout, err)
+	saved, err := saveNewest(cmd.Context(), f, config, path, replace)
+	if err != nil {
+		return exported{}, err
 	}
-	return got, err
+	if !saved.current {
+		warn(cmd, fmt.Sprintf("the snapshot is from %s, at revision %d, and %s", saved.endpoint, saved.revision, staleText))
+	} else if len(config.Endpoints) > 1 {
+		fmt.Fprintln(cmd.ErrOrStderr(), "the snapshot is from", saved.endpoint)
+	}
+	warn(cmd, othersWarnings(saved.history, saved.foreign, saved.newer)...)
+	return saved.exported, nil
+}
+
+func warn(cmd *cobra.Command, warnings ...string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
+	}
 }
 
 // exported describes a saved snapshot.
@@ -68,11 +83,8 @@ type exported struct {
 }
 
 // export writes to path.part and renames that when it is complete. A snapshot may take
-// any time, but its next bytes only the timeout. replace permits a regular file at path.
-func export(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration, replace bool) (got exported, err error) {
-	if info, err := os.Stat(path); err == nil && (!replace || !info.Mode().IsRegular()) {
-		return got, fmt.Errorf("%s already exists", path)
-	}
+// any time, but its next bytes only the timeout.
+func export(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration) (got exported, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })

@@ -36,25 +36,30 @@ type feedStream struct {
 // feedDialer opens streams. Each stream has its own session, and so the latest TLS files.
 // When running ends, the streams stop checking other endpoints, because the backlog needs the remaining time.
 func feedDialer(running context.Context, f *conn.Flags, config clientv3.Config) archive.Dial {
-	return func(ctx context.Context, endpoint string) (_ feed.Source, err error) {
+	return func(ctx context.Context, endpoint string) (feed.Source, error) {
 		if err := f.Recheck(ctx, config, endpoint); err != nil {
 			return nil, explainFeedError(err)
 		}
 		config.Endpoints = []string{endpoint}
-		s := &feedStream{timeout: f.Timeout, recheck: sync.OnceFunc(func() { f.RecheckAll(running, config) })}
-		if s.session, err = f.OpenWith(ctx, config); err != nil {
-			return nil, explainFeedError(err)
-		}
-		if err := s.within(s.timeout, func() (err error) {
-			s.stream, err = s.session.ActiveConnection().NewStream(s.session.Context, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
-				feed.FullMethod, grpc.WaitForReady(false), grpc.MaxCallRecvMsgSize(math.MaxInt32))
-			return s.session.EndpointCheck.Explain(err)
-		}); err != nil {
-			s.Close()
-			return nil, err
-		}
-		return s, nil
+		return openFeed(ctx, f, config, sync.OnceFunc(func() { f.RecheckAll(running, config) }))
 	}
+}
+
+// openFeed opens a stream to the only endpoint of config.
+func openFeed(ctx context.Context, f *conn.Flags, config clientv3.Config, recheck func()) (_ feed.Source, err error) {
+	s := &feedStream{timeout: f.Timeout, recheck: recheck}
+	if s.session, err = f.OpenWith(ctx, config); err != nil {
+		return nil, explainFeedError(err)
+	}
+	if err := s.within(s.timeout, func() (err error) {
+		s.stream, err = s.session.ActiveConnection().NewStream(s.session.Context, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
+			feed.FullMethod, grpc.WaitForReady(false), grpc.MaxCallRecvMsgSize(math.MaxInt32))
+		return s.session.EndpointCheck.Explain(err)
+	}); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
 }
 
 // within cancels the stream unless do returns in time.

@@ -24,7 +24,7 @@ func (f *snapshotFlags) explainDirectory(cmd *cobra.Command, dir string, hasTarg
 	}
 	problem := fmt.Sprintf("%s is a directory of backups, and the newest is %s", cli.Visible(dir), cli.Visible(name))
 	if doubtful {
-		problem += ", although an earlier backup has a higher revision or another cluster's data"
+		problem += ", although an earlier backup has a higher revision or the data of another history"
 	}
 	if hasTarget {
 		return fmt.Errorf("%s; a backup has only one point, so omit --to-revision, --to-time and --history, and pass one file", problem)
@@ -60,12 +60,14 @@ func newestBackup(dir string) (name string, doubtful bool) {
 	var index backupIndex
 	text, _ := os.ReadFile(filepath.Join(dir, backupIndexFile))
 	_ = json.Unmarshal(text, &index) // without an index, the times decide
-	listed := slices.DeleteFunc(index.Backups, func(b backupRecord) bool { return takenAt(dir, b.Name).IsZero() })
-	if !slices.ContainsFunc(listed, func(b backupRecord) bool { return b.Name == name }) {
+	listed := slices.DeleteFunc(index.Backups, func(b indexEntry) bool { return takenAt(dir, b.Name).IsZero() })
+	if !slices.ContainsFunc(listed, func(b indexEntry) bool { return b.Name == name }) {
 		return name, false
 	}
 	last := listed[len(listed)-1] // the order of the index holds even if the clock was set back
-	return last.Name, slices.ContainsFunc(listed, func(b backupRecord) bool { return b.Revision > last.Revision || last.ForeignTo(b.History) })
+	return last.Name, slices.ContainsFunc(listed, func(b indexEntry) bool {
+		return b.Revision > last.Revision || last.ForeignTo(b.History) || b.Protected == keptDiverged && b.Name != last.Name
+	})
 }
 
 // takenAt returns the time of a snapshot file, or zero for any other name. The time in the name of a backup survives

@@ -108,6 +108,23 @@ func revisionText(stored, lowest int64) string {
 	return fmt.Sprintf("revision: %d on disk; the first leader raises it to %d or more. If clients have seen a higher revision, repeat the command with --bump-revision", stored, lowest)
 }
 
+// warnNewerData warns if the data that a restore has set aside is ahead of the file, or of the whole archive.
+func warnNewerData(cmd *cobra.Command, r server.Restored, point *replayed) {
+	source, end := "file", r.SnapshotRevision
+	if point != nil {
+		source, end = "archive", point.end
+	}
+	if r.OldRevision <= end || len(r.OldData) == 0 {
+		return
+	}
+	old := memberDirs{data: r.OldData[0]}
+	if len(r.OldData) > 1 {
+		old.wal = r.OldData[1]
+	}
+	warn(cmd, fmt.Sprintf("the %s ends at revision %d, but the data that was set aside reaches revision %d, so any later writes are not in the %[1]s; "+
+		"to keep them, run `holdfast salvage %[4]s newer.db`, and restore newer.db instead", source, end, r.OldRevision, old.args("")))
+}
+
 func warnRepeatedRevisions(cmd *cobra.Command, r server.Restored) {
 	if r.RevisionsMayRepeat {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: neither the clock nor earlier data in %s is ahead of the snapshot, so revisions may repeat if the cluster was restored after the snapshot was taken; "+

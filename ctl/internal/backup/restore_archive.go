@@ -21,19 +21,6 @@ type replayed struct {
 	end int64 // the archive's last revision
 }
 
-// warnNewerData warns if the data that a restore has set aside has writes that never reached the archive.
-func warnNewerData(cmd *cobra.Command, r server.Restored, point *replayed) {
-	if point == nil || r.OldRevision <= point.end || len(r.OldData) == 0 {
-		return
-	}
-	old := memberDirs{data: r.OldData[0]}
-	if len(r.OldData) > 1 {
-		old.wal = r.OldData[1]
-	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "warning: the archive ends at revision %d, but the data that was set aside reaches revision %d, so the later writes are not in the archive; "+
-		"to keep them, run `holdfast salvage %s newer.db`, and restore newer.db instead\n", point.end, r.OldRevision, old.args(""))
-}
-
 // replayForRestore sets o.Point if source is a directory, and returns the point. The replay precedes any change to the
 // data directory, so an error or an interruption leaves the member as it was.
 func replayForRestore(cmd *cobra.Command, source string, target archive.Target, o *server.ImportOptions) (*replayed, error) {

@@ -84,3 +84,20 @@ func TestEtcdFolderAdviceWorks(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreOfFileWarnsOfNewerData(t *testing.T) {
+	c := servertest.Start(t, 1)
+	older, newest := program.SnapshotWithKey(t, c.Addr(0), "old"), program.SnapshotWithKey(t, c.Addr(0), "new")
+	c.Stop(0)
+	for _, flags := range []string{"--bump-revision=0", "--bump-revision=5"} {
+		for file, wantWarning := range map[string]bool{older: true, newest: false} {
+			dir := t.TempDir()
+			must(0, os.CopyFS(dir, os.DirFS(c.Config(0).DataDir)))
+			_, stderr, err := runWithStderr("restore", file, flags, "--data-dir", dir)
+			warning := "the file ends at revision 2, but the data that was set aside reaches revision 3"
+			if err != nil || strings.Contains(stderr, warning) != wantWarning || strings.Contains(stderr, "holdfast salvage") != wantWarning {
+				t.Errorf("%s, warning wanted: %t: %v\n%s", flags, wantWarning, err, stderr)
+			}
+		}
+	}
+}

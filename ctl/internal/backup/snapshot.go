@@ -2,7 +2,6 @@ package backup
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 
@@ -29,7 +28,7 @@ func newSnapshot() *cobra.Command {
 	save := &cobra.Command{Use: "save FILE", Short: "Save a snapshot like export, but replace an existing FILE", Args: cli.ExactArgs(1)}
 	f.Bind(save)
 	save.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		got, err := connectAndExport(cmd.Context(), &f.Flags, args[0], true)
+		got, err := connectAndExport(cmd, &f.Flags, args[0], true)
 		if err != nil {
 			return err
 		}
@@ -56,12 +55,8 @@ func printStatus(cmd *cobra.Command, path, format string) error {
 	if _, err := interchange.Verify(path); err != nil {
 		return err
 	}
-	db, err := bbolt.Open(path, 0o400, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return err
-	}
 	var s snapshotStatus
-	if err := errors.Join(db.View(s.read), db.Close()); err != nil {
+	if err := viewFile(path, s.read); err != nil {
 		return err
 	}
 	cells, line := etcdctl.Row(fmt.Sprintf("%x", s.Hash), s.Revision, s.Keys, etcdctl.Size(s.Bytes), s.Version)
@@ -80,9 +75,11 @@ type snapshotStatus struct {
 	Version  string `json:"version"`
 }
 
+// tombstoneKeyBytes is the size of a revision and the mark "t".
+const tombstoneKeyBytes = 18
+
 // read requires a file that has passed interchange.Verify.
 func (s *snapshotStatus) read(tx *bbolt.Tx) error {
-	const tombstoneBytes = 18 // a revision and the mark "t"
 	hash, live := crc32.New(crc32.MakeTable(crc32.Castagnoli)), map[string]bool{}
 	err := tx.ForEach(func(name []byte, bucket *bbolt.Bucket) error {
 		if bucket == nil {
@@ -98,7 +95,7 @@ func (s *snapshotStatus) read(tx *bbolt.Tx) error {
 			var kv mvccpb.KeyValue
 			err := proto.Unmarshal(v, &kv)
 			s.Revision, live[string(kv.Key)] = int64(binary.BigEndian.Uint64(k)), true
-			if len(k) == tombstoneBytes {
+			if len(k) == tombstoneKeyBytes {
 				delete(live, string(kv.Key))
 			}
 			return err

@@ -1,0 +1,152 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+// sourceHelp describes saveNewest in the help of its commands.
+const sourceHelp = `The data comes from the first of --endpoints for which a quorum confirms that it has every
+acknowledged write. Without a quorum, the data comes from the member with the highest revision,
+and the command warns that writes may be missing.`
+
+// source describes an endpoint from which a snapshot can be taken.
+type source struct {
+	endpoint   string
+	history    conn.History
+	revision   int64 // a snapshot must reach at least this revision
+	fromMemory bool  // the member's data directory was removed
+	current    bool  // the member has applied every acknowledged write
+}
+
+// savedSnapshot describes a saved file, and what the other endpoints have that the file may lack.
+type savedSnapshot struct {
+	source
+	exported
+	foreign []string        // endpoints of another cluster or lineage
+	newer   []newerEndpoint // endpoints of the same history, which sent no snapshot
+}
+
+type newerEndpoint struct {
+	Endpoint string `json:"endpoint"`
+	Revision int64  `json:"revision"`
+}
+
+// saveNewest saves the newest data that the endpoints can send. It chooses the source for export, snapshot save and
+// backup. replace permits a regular file at path.
+func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path string, replace bool) (savedSnapshot, error) {
+	if info, err := os.Stat(path); err == nil && (!replace || !info.Mode().IsRegular()) {
+		return savedSnapshot{}, fmt.Errorf("%s already exists", path)
+	}
+	s := startSurvey(ctx, f, config)
+	defer s.close()
+	var failed *candidate
+	for {
+		c := choose(s.candidates)
+		// A failed transfer is no reason to settle for older data, or for the unconfirmed data of another history.
+		if c == nil || failed != nil && !c.current && !c.reaches(failed.source) {
+			return savedSnapshot{}, s.failure()
+		}
+		got, err := export(c.session.Context, c.session.Client, path, f.Timeout)
+		if err == nil {
+			return s.describe(c, got), nil
+		}
+		if errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError)) { // no other source would help
+			return savedSnapshot{}, err
+		}
+		c.err = c.session.Explain(err)
+		failed = cmp.Or(failed, c)
+	}
+}
+
+// choose returns the first usable candidate that is current, or else the highest revision within the history of the
+// first usable candidate, or nil. It waits only for the candidates that can change the result.
+func choose(candidates []*candidate) (best *candidate) {
+	var history conn.History // a member that is catching up has yet to learn its lineage
+	for _, c := range candidates {
+		<-c.inspected
+		if c.err != nil {
+			continue
+		}
+		if c.current {
+			return c
+		}
+		if history.ForeignTo(c.history) {
+			continue
+		}
+		history = conn.History{Cluster: c.history.Cluster, Lineage: cmp.Or(history.Lineage, c.history.Lineage)}
+		if best == nil || c.revision > best.revision {
+			best = c
+		}
+	}
+	return best
+}
+
+// reaches reports whether s has at least the data of other.
+func (s source) reaches(other source) bool {
+	return !s.history.ForeignTo(other.history) && s.revision >= other.revision
+}
+
+// failure returns the endpoints' errors. A refusal of the user, which all members repeat, appears once. It comes first
+// and so decides the exit code, because repeating the command won't help.
+func (s *survey) failure() error {
+	var refusal error
+	var others []error
+	for _, c := range s.candidates {
+		err := c.err
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = fmt.Errorf("received nothing from %s for %v: %w", c.endpoint, s.timeout, err)
+		} else if err != nil && len(s.candidates) > 1 {
+			err = fmt.Errorf("%s: %w", c.endpoint, err)
+		}
+		if cli.ExitCode(err) == cli.ExitNo {
+			refusal = cmp.Or(refusal, err)
+		} else {
+			others = append(others, err)
+		}
+	}
+	return errors.Join(refusal, errors.Join(others...))
+}
+
+// describe ends the survey, and compares the chosen candidate with the others.
+func (s *survey) describe(chosen *candidate, got exported) savedSnapshot {
+	s.finish()
+	saved := savedSnapshot{source: chosen.source, exported: got}
+	saved.history.Lineage = cmp.Or(lineageID(got.lineage), saved.history.Lineage)
+	for _, c := range s.candidates {
+		switch other := c.known(); {
+		case c == chosen:
+		case saved.history.ForeignTo(other.history):
+			saved.foreign = append(saved.foreign, c.endpoint)
+		case !saved.current && other.revision > saved.revision:
+			saved.newer = append(saved.newer, newerEndpoint{c.endpoint, other.revision})
+		}
+	}
+	return saved
+}
+
+// staleText is the condition of a snapshot whose source was not current.
+const staleText = "no quorum confirmed that it has every acknowledged write: if other members are running, add them to --endpoints and repeat"
+
+// othersWarnings name the endpoints that have data that the file may lack.
+func othersWarnings(history conn.History, foreign []string, newer []newerEndpoint) (list []string) {
+	if len(foreign) > 0 {
+		list = append(list, fmt.Sprintf("the endpoints belong to different histories: this backup is of %s, and may lack the writes at %s; run holdfast status, and back up each side",
+			history.Describe(), strings.Join(foreign, ", ")))
+	}
+	for _, n := range newer {
+		list = append(list, fmt.Sprintf("%s has newer data, at revision %d, but sent no snapshot: don't restore this file; keep that member's data, and run holdfast status",
+			n.Endpoint, n.Revision))
+	}
+	return list
+}
