@@ -265,3 +265,7 @@ func (s *Server) Stopped() <-chan struct{} { return s.stopped }
 // Err returns the error that ended the member, nil after a clean stop. It may
 // be called once Stopped is closed.
 func (s *Server) Err() error { return s.stopErr }
+
+// Removed reports whether the member has stopped because its cluster removed it,
+// so that a restart is futile. It may be called once Stopped is closed.
+func (s *Server) Removed() bool { return s.removed }

@@ -36,7 +36,8 @@ from the data directory. Keep --initial-cluster set anyway: a member that has lo
 its data uses the flag to find its peers.
 
 On SIGTERM, SIGINT or SIGHUP, the member transfers leadership and shuts down
-gracefully. Under nohup, SIGHUP is ignored.`
+gracefully. Under nohup, SIGHUP is ignored. A member that was removed from its cluster
+exits with 0 too, unless $HOLDFAST_REMOVED_EXIT_CODE sets another code.`
 
 const serveExample = `  # a single member on localhost
   holdfast serve
@@ -82,6 +83,10 @@ func newServe() *cobra.Command {
 // serve runs a member until a signal or a failure.
 func serve(set *options.Set) error {
 	cfg := set.Config
+	codeIfRemoved, err := removedCode()
+	if err != nil {
+		return err
+	}
 	cli.SurviveClosedOutput()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, cli.EndSignals()...)
@@ -110,6 +115,8 @@ func serve(set *options.Set) error {
 		err = waitForEnd(s, signals, status)
 		status.end()
 		switch {
+		case err == nil && s.Removed() && codeIfRemoved != 0:
+			return cli.ExitWith(codeIfRemoved, errRemoved)
 		case err == nil:
 			return nil
 		case errors.Is(err, recovery.ErrWithdrawn): // the next start serves no clients, and tells probes why

@@ -138,6 +138,39 @@ func TestPrintedCommandMigratesEtcd(t *testing.T) {
 	}
 }
 
+// A supervisor must be able to tell a member's removal from a signal, whether the member runs or starts after its removal.
+func TestExitCodeOfRemovedMember(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	cluster := startCluster(t, 3, "--strict-reconfig-check=false")
+	m, c := cluster.Members[2], connect(t, cluster.Endpoints()[:2]...)
+	id := must(c.Status(patient(t), m.ClientURL))(t).Header.MemberId
+	start := func(code string) {
+		check(t, m.StartCommand(func(cmd *exec.Cmd) { cmd.Env = append(cmd.Env, "HOLDFAST_REMOVED_EXIT_CODE="+code) }))
+	}
+	wantExit := func(want int) {
+		t.Helper()
+		awaitExit(t, m)
+		if got := m.ExitCode(); got != want {
+			t.Errorf("exit code %d, want %d:\n%s", got, want, m.LogTail(3))
+		}
+	}
+	check(t, m.Stop(poll.Limit))
+	start("79")
+	check(t, m.WaitReady(patient(t)))
+	check(t, m.Stop(poll.Limit))
+	wantExit(0)
+
+	start("79")
+	check(t, m.WaitReady(patient(t)))
+	removeStopped(t, c, id)
+	wantExit(79)
+	for code, want := range map[string]int{"79": 79, "": 0, "0": 0, "256": 78, "yes": 78} {
+		start(code)
+		wantExit(want)
+	}
+}
+
 // Bitnami's entry point starts a member that has data, and reads its log until one of these phrases
 // says whether the cluster still has the member. Other scripts remove DATA/member for a fresh start.
 func TestEntryPointScripts(t *testing.T) {

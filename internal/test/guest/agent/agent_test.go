@@ -93,6 +93,7 @@ func TestSelectionReachesTheGuest(t *testing.T) {
 		"^load/xfs": {{Name: "control/xfs"}, {Name: "load/xfs"}},
 		"^cluster":  {{Name: "control/ext4"}, {Name: "control/xfs"}, {Name: "control/btrfs"}, {Name: "cluster"}},
 		"upgrade":   packageParts(),
+		"always":    {{Name: "restarts/always"}},
 		".":         Parts(),
 	} {
 		got, seed := parseArguments("quiet " + Arguments(Select(regexp.MustCompile(pattern)), 7) + "\n")

@@ -32,7 +32,6 @@ func packageParts() []Part {
 		{Name: "package/upgrade", Boot: 2, Needs: needs, run: upgrade},
 		{Name: "package/boot-without-quorum", Boot: 3, Needs: needs, run: bootWithoutQuorum},
 		{Name: "package/wait-for-quorum", Boot: 3, Needs: needs, run: waitForQuorum},
-		{Name: "package/removed-member", Boot: 3, Needs: needs, run: removedMember},
 	}
 }
 
@@ -41,6 +40,12 @@ func (t *trial) packaged() []*member {
 	members := t.newMembers(stateDir, "/var/tmp/n2", "/var/tmp/n3")
 	t.connect(members[0])
 	return members
+}
+
+// settings returns the member's configuration file.
+func (m *member) settings() string {
+	return fmt.Sprintf("name: %s\ndata-dir: %s\ninitial-cluster: %s\nlisten-client-urls: %s\nadvertise-client-urls: %[4]s\n"+
+		"listen-peer-urls: %s\ninitial-advertise-peer-urls: %[5]s\n", m.name, m.dir, m.cluster, url(m.port), url(m.port+1))
 }
 
 // requireReady requires a response to the first request after systemctl has reported that the member is ready.
@@ -183,8 +188,7 @@ func upgrade(t *trial) {
 	m := members[0]
 	t.must(os.RemoveAll("/var/lib/holdfast-archive"))
 	t.run("dpkg --install " + programs + OldPackage)
-	settings := fmt.Sprintf("name: n1\ndata-dir: %s\ninitial-cluster: %s\nlisten-client-urls: %s\nadvertise-client-urls: %[3]s\n"+
-		"listen-peer-urls: %s\ninitial-advertise-peer-urls: %[4]s\n", stateDir, m.cluster, url(m.port), url(m.port+1))
+	settings := m.settings()
 	t.writeFile(settingsFile, settings)
 	t.writeFile("/etc/holdfast/archive.env", fmt.Sprintf("HOLDFAST_ENDPOINTS=%s,%s,%s\n", url(m.port), url(members[1].port), url(members[2].port)))
 	t.launch(members[1])
@@ -206,21 +210,4 @@ func upgrade(t *trial) {
 	t.must(m.compareWith(l.acks))
 	t.awaitArchived(l)
 	t.keep(l)
-}
-
-// removedMember starts a member that its cluster has removed. That start must fail, and systemd must not repeat it.
-func removedMember(t *trial) {
-	members := t.packaged()
-	t.start(members[1:]...)
-	t.await("the removal", func() error {
-		output, err := execute(root, holdfast+"member remove n1 --endpoints "+url(members[1].port))
-		if strings.Contains(output, "there is no member") { // an earlier attempt has succeeded after its timeout
-			return nil
-		}
-		return err
-	})
-	t.awaitOutput("systemctl show --property=ActiveState "+memberUnit, "=inactive")
-	_, err := execute(root, "systemctl start "+memberUnit)
-	t.require(err != nil, "systemctl reports that the removed member is ready")
-	t.requireProperty(memberUnit, "ActiveState", "failed") // a unit that waits for its restart is "activating"
 }

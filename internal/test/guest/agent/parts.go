@@ -5,8 +5,8 @@
 //
 // In reading order: parts.go lists the parts, boot.go starts the guest, and trial.go runs one part. drive.go builds
 // volumes from the devices of mapper.go, and recording.go cuts their power. member.go runs servers, load.go writes to
-// them, and oracle.go judges what they kept. The parts are in power.go, outputs.go, io_errors.go, full.go, package.go
-// and no_quorum.go; the last two use systemd.go.
+// them, and oracle.go judges what they kept. The parts are in power.go, outputs.go, io_errors.go, full.go, package.go,
+// no_quorum.go and restarts.go; the last three use systemd.go.
 package agent
 
 import (
@@ -30,8 +30,8 @@ const programs = "/opt/guest/"
 // Part is a test with one result.
 type Part struct {
 	Name string
-	// Boot is 0 for the parts that share the first boot. The other boots run systemd, and each of their parts continues
-	// from the state that the previous part left.
+	// Boot is 0 for the parts that share the first boot. The other boots run systemd. Each part of packageParts
+	// continues from the state that the previous part left.
 	Boot int
 	// Needs are the files that the part uses. The first file of a part without systemd is the server under test.
 	Needs []string
@@ -59,6 +59,7 @@ func Parts() []Part {
 			{Name: "filled-by-0.7", Needs: []string{Holdfast, Old}, run: filledByOld},
 		},
 		packageParts(),
+		restartParts(),
 	)
 }
 
@@ -84,8 +85,13 @@ func Select(pattern *regexp.Regexp) []Part {
 			names = append(append(names, p.Name), p.control...)
 		}
 	}
-	systemd := slices.ContainsFunc(Parts(), func(p Part) bool { return p.Boot > 0 && slices.Contains(names, p.Name) })
-	return slices.DeleteFunc(Parts(), func(p Part) bool { return !slices.Contains(names, p.Name) && !(systemd && p.Boot > 0) })
+	named := func(p Part) bool { return slices.Contains(names, p.Name) }
+	if slices.ContainsFunc(packageParts(), named) {
+		for _, p := range packageParts() {
+			names = append(names, p.Name)
+		}
+	}
+	return slices.DeleteFunc(Parts(), func(p Part) bool { return !named(p) })
 }
 
 // Report is a line from the agent: the progress of a part, or its result.
