@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
@@ -48,6 +51,7 @@ func (f trappedFile) WriteAt(p []byte, offset int64) (int, error) {
 // trappedJoiner is a member that was added to a cluster of one, and has caught up on a trappedDisk.
 type trappedJoiner struct {
 	*Server
+	cluster *cluster
 	url     string
 	log     *syncBuffer
 	began   time.Time
@@ -66,13 +70,13 @@ func startTrappedJoiner(t *testing.T, electionMS int, learner bool) *trappedJoin
 		t.Fatal(err)
 	}
 	released := make(chan struct{})
-	j := &trappedJoiner{url: cfg.ListenClientURLs, log: &syncBuffer{}, began: time.Now(), release: sync.OnceFunc(func() { close(released) })}
+	j := &trappedJoiner{cluster: c, url: cfg.ListenClientURLs, log: &syncBuffer{}, began: time.Now(), release: sync.OnceFunc(func() { close(released) })}
 	t.Cleanup(j.release)
 	cfg.seams.FS, cfg.ElectionMS = trappedDisk{disk.OS{}, released}, electionMS
 	cfg.Logger = slog.New(slog.NewTextHandler(j.log, nil))
 	c.start(i)
 	j.Server = c.members[i]
-	c.await("the member's name in its own state", func() bool {
+	c.await("the member's client URL in its own state", func() bool {
 		return strings.Contains(fmt.Sprint(j.member.Members()), j.url)
 	})
 	return j
@@ -84,6 +88,19 @@ func (j *trappedJoiner) serves() bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// requireListed compares the member's entry in the first member's list with the wanted state.
+func (j *trappedJoiner) requireListed(t *testing.T, started bool) {
+	t.Helper()
+	list, err := j.cluster.client(0).MemberList(within(t, poll.Limit))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := list.Members[slices.IndexFunc(list.Members, func(m *pb.Member) bool { return m.ID == j.MemberID() })]
+	if (m.Name != "") != started || (len(m.ClientURLs) > 0) != started {
+		t.Errorf("the member is listed as %v; want started: %t", m, started)
 	}
 }
 
@@ -107,6 +124,10 @@ func TestJoiningMemberServesOnceItVotes(t *testing.T) {
 	if j.serves() {
 		t.Fatal("the member serves before it votes")
 	}
+	j.requireListed(t, false)
+	if got := fetch(t, j.cluster.configs[0].ListenPeerURLs+"/members"); !strings.Contains(got, j.url) {
+		t.Errorf("a start on an empty disk would find no sign that the member has run: %s", got)
+	}
 	j.release()
 	poll.Until(t, "service", j.serves)
 	if !j.Status().Raft.Votes() {
@@ -115,6 +136,45 @@ func TestJoiningMemberServesOnceItVotes(t *testing.T) {
 	if got := fetch(t, j.url+"/health"); !strings.HasPrefix(got, "200") {
 		t.Errorf("/health of a voter: %s", got)
 	}
+	j.requireListed(t, true)
+}
+
+// A member that loses its disk waits for its vote again. It keeps its name if it has served, and otherwise gets none.
+func TestRejoinKeepsListedState(t *testing.T) {
+	t.Parallel()
+	t.Run("served", func(t *testing.T) { testRejoinKeepsListedState(t, true) })
+	t.Run("new", func(t *testing.T) { testRejoinKeepsListedState(t, false) })
+}
+
+func testRejoinKeepsListedState(t *testing.T, served bool) {
+	t.Parallel()
+	c := newCluster(t, 3, inMemory)
+	c.put(trapValue)
+	if !served { // as a new member leaves its entry until it votes
+		if err := c.members[2].publish(within(t, poll.Limit), ""); err != nil {
+			t.Fatal(err)
+		}
+		c.await("a failing /health, although the member votes", func() bool {
+			return strings.Contains(fetch(t, c.configs[2].ListenClientURLs+"/health"), "[joining]")
+		})
+	}
+	c.halt(2)
+	released := make(chan struct{})
+	release := sync.OnceFunc(func() { close(released) })
+	t.Cleanup(release)
+	cfg := &c.configs[2]
+	cfg.ListenClientURLs = freeURL(t)
+	cfg.AdvertiseClientURLs = cfg.ListenClientURLs
+	cfg.seams.FS, cfg.ElectionMS = trappedDisk{disk.NewMem(), released}, patientElectionMS
+	c.start(2)
+	j := &trappedJoiner{Server: c.members[2], cluster: c}
+	c.await("the member's new client URL", func() bool {
+		return strings.Contains(fmt.Sprint(j.member.Members()), cfg.ListenClientURLs)
+	})
+	j.requireListed(t, served)
+	release()
+	poll.Until(t, "service", j.serves)
+	j.requireListed(t, true)
 }
 
 func TestWaitForVoteEnds(t *testing.T) {
@@ -126,6 +186,7 @@ func TestWaitForVoteEnds(t *testing.T) {
 		t.Errorf("the member serves after %v", waited)
 	}
 	awaitLog(t, j.log, "serving clients although this member doesn't vote yet")
+	j.requireListed(t, true)
 	if got := fetch(t, j.url+"/health"); !strings.HasPrefix(got, "503") {
 		t.Errorf("/health without a vote: %s", got)
 	}
@@ -147,4 +208,5 @@ func TestLearnerWaitsForNoVote(t *testing.T) {
 	if got := fetch(t, j.url+"/health"); !strings.HasPrefix(got, "200") {
 		t.Errorf("/health of a learner: %s", got)
 	}
+	j.requireListed(t, true)
 }

@@ -4,16 +4,41 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// publish writes this member's name and client URLs through the log.
-func (s *Server) publish(ctx context.Context) error {
+// publishRetry is the pause before a failed step of publishing is repeated.
+const publishRetry = 100 * time.Millisecond
+
+// untilPublished repeats a step of publishing until that step succeeds. It returns false if the member stops first.
+func (s *Server) untilPublished(step func(context.Context) error) bool {
+	for {
+		err := step(context.Background()) // ends with the member
+		if err == nil {
+			return true
+		}
+		s.log.Debug("cannot publish this member's attributes yet", "reason", err.Error())
+		select {
+		case <-s.stopping:
+			return false
+		case <-time.After(publishRetry):
+		}
+	}
+}
+
+// publishAs publishes this member's client URLs under the given name. It returns false if the member stops first.
+func (s *Server) publishAs(name string) bool {
+	return s.untilPublished(func(ctx context.Context) error { return s.publish(ctx, name) })
+}
+
+// publish writes a name and this member's client URLs through the log.
+func (s *Server) publish(ctx context.Context, name string) error {
 	want := &state.MemberAttributesRequest{
-		Member: s.settings.Member, Name: s.settings.Name, ClientURLs: settings.URLStrings(s.settings.AdvertiseClient),
+		Member: s.settings.Member, Name: name, ClientURLs: settings.URLStrings(s.settings.AdvertiseClient),
 	}
 	res, err := s.member.Propose(ctx, want)
 	switch {

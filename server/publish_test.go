@@ -28,7 +28,7 @@ func TestPublishOutlastsTheRequestTimeout(t *testing.T) {
 		t.Error("other client URLs count as published")
 	}
 	slow.Store(true)
-	if err := s.publish(ctx); err != nil {
+	if err := s.publish(ctx, "n1"); err != nil {
 		t.Errorf("publish: %v", err)
 	}
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"log/slog"
@@ -59,9 +58,6 @@ type Server struct {
 	stopErr   error
 	stopped   chan struct{} // everything has ended
 }
-
-// publishRetry is the pause before this member's attributes are proposed again.
-const publishRetry = 100 * time.Millisecond
 
 // Start opens the data directory, binds all addresses and starts the member. It
 // returns before the member can serve, which may need the other members (see
@@ -199,19 +195,12 @@ func (s *Server) watchCertificates() {
 // there is a quorum, and this member has caught up with all that was
 // acknowledged before it started. A restarted member that served earlier could
 // show a state older than it had already shown. A joining member also waits for
-// its vote (awaitVote).
+// its vote (awaitVote), and a new member publishes its name only after that wait
+// (firstName).
 func (s *Server) becomeReady() {
-	for {
-		err := s.publish(context.Background()) // ends with the member
-		if err == nil {
-			break
-		}
-		s.log.Debug("cannot publish this member's attributes yet", "reason", err.Error())
-		select {
-		case <-s.stopping:
-			return
-		case <-time.After(publishRetry):
-		}
+	name, ok := s.firstName()
+	if !ok || !s.publishAs(name) {
+		return
 	}
 	caughtUp := time.Now()
 	if s.started.HadData {
@@ -227,6 +216,9 @@ func (s *Server) becomeReady() {
 	}
 	s.member.MarkServing()
 	if !s.awaitVote(caughtUp) {
+		return
+	}
+	if name != s.settings.Name && !s.publishAs(s.settings.Name) {
 		return
 	}
 	s.front.Serve()

@@ -136,14 +136,14 @@ func opPB(r *mvcc.OpResult) *pb.ResponseOp {
 	}
 }
 
+// memberPB omits the client URLs of a member without a name. A new member publishes those URLs before it serves, but
+// etcd's clients expect both attributes or neither.
 func memberPB(m *state.Member) *pb.Member {
-	return &pb.Member{
-		ID:         m.ID,
-		Name:       m.Name,
-		PeerURLs:   m.PeerURLs,
-		ClientURLs: m.ClientURLs,
-		IsLearner:  m.Learner,
+	out := &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, IsLearner: m.Learner}
+	if m.Name != "" {
+		out.ClientURLs = m.ClientURLs
 	}
+	return out
 }
 
 func membersPB(members []state.Member) []*pb.Member {

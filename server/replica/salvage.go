@@ -225,7 +225,7 @@ func (s *Salvaged) Begin(cfg Config, raise int64) error {
 	}
 	in := s.state.Content()
 	for _, m := range s.state.Members() {
-		// Keep this member's name and client URLs. Peers take a published name as evidence that the member has run
+		// Keep this member's name and client URLs. Peers take published URLs as evidence that the member has run
 		// before, and so can tell at once that the cluster has data.
 		if m.ID == uint64(s.Member) {
 			in.Published = append(in.Published, state.MemberAttributesRequest{Member: m.ID, Name: m.Name, ClientURLs: m.ClientURLs})

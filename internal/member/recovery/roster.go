@@ -50,5 +50,6 @@ func (r *Roster) listsVoter(id uint64) bool {
 	return len(voters) > 2 && slices.ContainsFunc(voters, func(m ListedMember) bool { return m.ID == id })
 }
 
-// started reports whether m has published its client URLs, which a member does before it first serves clients.
+// started reports whether m has published its client URLs, which a member does before it first serves clients. A new
+// voter publishes its name later, so a missing name doesn't show that m has never run.
 func started(m ListedMember) bool { return len(m.ClientURLs) > 0 }

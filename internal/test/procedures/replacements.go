@@ -33,6 +33,10 @@ var replacementProcedures = []procedure{{
 	summary: "The same, waiting for `/readyz`.",
 	steps:   replaceInTurn(asVoter, untilProbe("/readyz")),
 }, {
+	name:    "replace-in-turn-list",
+	summary: "The same, waiting until `etcdctl member list` shows the new member as started.",
+	steps:   replaceInTurn(asVoter, untilListed),
+}, {
 	name:    "replace-in-turn-learner",
 	summary: "The same with learners, which the script promotes once they respond.",
 	steps:   replaceInTurn(asLearner, untilPromoted),
@@ -97,6 +101,25 @@ func untilEtcdctl(check string) replacementStep {
 			return t.Try(func() { t.Command(t.Bin.Etcdctl, "endpoint", check, "--endpoints", t.ClientURL(n)) })
 		})
 	}
+}
+
+// untilListed polls the member list itself, because starting etcdctl for each poll could outlast a promotion.
+func untilListed(t *runner.Trial, _, via int) {
+	t.Retry("member list", via, func(ctx context.Context, c *clientv3.Client) error {
+		for {
+			list, err := c.MemberList(ctx)
+			if err != nil {
+				return err
+			}
+			started := true
+			for _, m := range list.Members {
+				started = started && m.Name != "" // etcdctl's rule
+			}
+			if started {
+				return nil
+			}
+		}
+	})
 }
 
 func untilPromoted(t *runner.Trial, n, via int) {

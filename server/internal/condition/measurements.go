@@ -17,6 +17,7 @@ type Measurements struct {
 	Applied         uint64 // the index of the last applied entry
 	RefusedSnapshot uint64 // the index of the last incoming snapshot that didn't fit on the disk
 	MemoryFull      bool   // the verdict of package memguard on the store's current size
+	NameWithheld    bool   // the member is new, and has published its client URLs, but not yet its name
 
 	ElectionMS   int64 // the election timeout
 	LeaderlessMS int64 // the time since the member last knew a leader
@@ -27,7 +28,7 @@ type Measurements struct {
 func (m Measurements) Add(published Set) Set {
 	return published |
 		If(m.LeaderlessMS > ElectionPatience*m.ElectionMS, ElectionOverdue) |
-		If(IsJoining(m.Raft, m.Raft.ID, published), Joining) |
+		If(IsJoining(m.Raft, m.Raft.ID, published) || m.NameWithheld, Joining) |
 		If(!m.Raft.Votes(), NoVote) |
 		If(m.Applied+behindMin < uint64(m.Raft.Commit), CatchingUp) |
 		If(m.WALWriteMS >= m.ElectionMS, SlowDisk) |

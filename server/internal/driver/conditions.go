@@ -36,6 +36,7 @@ func (m *Member) observe() observation {
 		Applied:         st.Applied,
 		RefusedSnapshot: m.driver.noRoomForSnapshot.Load(),
 		MemoryFull:      st.MemoryFull != "",
+		NameWithheld:    m.withholdsName(),
 		ElectionMS:      int64(m.set.ElectionMS),
 		LeaderlessMS:    st.LeaderlessMS,
 		WALWriteMS:      walWrite.Milliseconds(),

@@ -77,6 +77,14 @@ func (p *published) removed(id raft.NodeID) bool {
 	return found
 }
 
+// withholdsName reports whether this member has published its client URLs, but not yet its name. Its peers don't count such
+// a member as started, and may refuse the next change of members.
+func (m *Member) withholdsName() bool {
+	return slices.ContainsFunc(m.Members(), func(row state.Member) bool {
+		return row.ID == m.set.Member && row.Name == "" && len(row.ClientURLs) > 0
+	})
+}
+
 // Members returns the cluster's members according to the entries that this member has applied, so the list may be
 // out of date.
 func (m *Member) Members() []state.Member {
