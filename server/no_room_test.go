@@ -1,7 +1,10 @@
 package server
 
 import (
+	"log/slog"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -59,4 +62,52 @@ func TestNoRoomToRejoin(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A follower stores only a few of the snapshots that don't fit, and the leader logs only the first failure.
+func TestFutileTransfersBackOff(t *testing.T) {
+	t.Parallel()
+	logs := &syncBuffer{}
+	c := newCluster(t, 3, inMemory, func(cfg *Config) {
+		cfg.seams.SnapshotLogBytes, cfg.CatchUpEntries = 2<<20, 1
+		cfg.Logger = slog.New(slog.NewTextHandler(logs, nil))
+	})
+	c.halt(2)
+	putMiB(t, c.client(0, 1), 12)
+	var transfers atomic.Int64
+	mem := c.configs[2].seams.FS.(*disk.Mem)
+	mem.SetInjector(func(op disk.Op) disk.Fault {
+		if op.Kind != disk.OpWrite || !strings.HasSuffix(op.Name, ".part") {
+			return disk.Fault{}
+		}
+		transfers.Add(1)
+		return disk.Fault{Err: disk.ErrNoSpace}
+	})
+	c.start(2)
+
+	// The follower may try any one offer on a slow machine, but its delay outgrows the time between two offers.
+	c.await("declined offers", func() bool {
+		return c.failedOffers(t, 0)+c.failedOffers(t, 1) >= transfers.Load()+3
+	})
+	for _, message := range []string{"sending snapshot", "cannot send snapshot"} {
+		if lines := strings.Count(logs.String(), message); lines > 2 { // one for each possible leader
+			t.Errorf("%d lines say %q", lines, message)
+		}
+	}
+	if lines := int64(strings.Count(logs.String(), "inbound peer connection failed")); lines > transfers.Load() {
+		t.Errorf("the follower has logged %d failures for %d transfers", lines, transfers.Load())
+	}
+	mem.SetInjector(nil)
+	c.ready(2)
+}
+
+// failedOffers returns the number of member i's snapshot transfers that have failed.
+func (c *cluster) failedOffers(t *testing.T, i int) (count int64) {
+	for line := range strings.Lines(fetch(t, c.configs[i].ListenClientURLs+"/metrics")) {
+		if strings.HasPrefix(line, "etcd_network_snapshot_send_failures{") {
+			value, _ := strconv.ParseInt(strings.Fields(line)[1], 10, 64)
+			count += value
+		}
+	}
+	return count
 }

@@ -173,6 +173,9 @@ func (t *Transport) servePeer(s *stream, info peering.Conn, from origin) error {
 
 // logEnd reports why an accepted connection has ended.
 func (t *Transport) logEnd(conn net.Conn, peer transport.Hello, err error) {
+	if errors.Is(err, ErrDeclined) {
+		return
+	}
 	if refusal := refusalOf(err); refusal != nil && t.config.Refused != nil {
 		t.config.Refused(peer, conn.RemoteAddr(), refusal)
 	} else if err != nil && t.ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {

@@ -16,6 +16,10 @@ const lingerTime = 2 * time.Second
 // ErrBusy may be returned by Handler.OnSnapshot to make the sender retry later.
 var ErrBusy = errors.New("tcp: another snapshot is being received")
 
+// ErrDeclined may be wrapped by the error of Handler.OnSnapshot. The sender gets a refusal, as for any other error, but the
+// receiver logs nothing.
+var ErrDeclined = errors.New("snapshot declined")
+
 // incoming is a snapshot transfer that this member is receiving.
 type incoming struct {
 	term   raft.Term

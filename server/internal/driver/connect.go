@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"time"
 
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/transport/tcp"
@@ -21,7 +22,8 @@ func (m *Member) Connect(c tcp.Config) (err error) {
 func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 	set := m.set
 	c.Self, c.Advertise = m.hello, settings.URLStrings(set.AdvertisePeer)
-	c.Handler = &peerHandler{driver: m.driver, dialled: m.dialled}
+	backoff := transferBackoff{election: time.Duration(set.ElectionMS) * time.Millisecond}
+	c.Handler = &peerHandler{driver: m.driver, dialled: m.dialled, room: m.measureRoom, backoff: backoff}
 	c.Vet, c.Refused = m.checkPeer, m.noteRefused
 	c.NoRelay, c.Mark, c.Home = !set.PeerRelay, m.peerMark, m.home.atStart
 	if c.Vouched = set.VouchPeerURL != ""; c.Vouched {

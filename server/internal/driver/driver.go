@@ -44,6 +44,7 @@ type driver struct {
 	noRoomForSnapshot atomic.Uint64
 	// receivedBytes counts the bytes written for snapshots from the leader.
 	receivedBytes atomic.Uint64
+	refusedOffers refusedOffers
 
 	// afterFlush is called after actor id has processed a batch of events, while the actor is still locked. It
 	// copies the state that other goroutines need. ticked is true if the batch included a clock tick.
@@ -299,7 +300,8 @@ var infoEvents = []raft.EventKind{
 func (d *driver) logRaftEvent(ev raft.Event) {
 	d.metrics.RaftEvent(ev)
 	level := slog.LevelDebug
-	if slices.Contains(infoEvents, ev.Kind) {
+	repeatedOffer := ev.Kind == raft.EventSnapshotNeeded && d.refusedOffers.has(ev.Peer)
+	if slices.Contains(infoEvents, ev.Kind) && !repeatedOffer {
 		level = slog.LevelInfo
 	}
 	ctx := context.Background()

@@ -94,6 +94,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.driver.afterFlush, m.driver.guard = m.publish, guard
 	m.driver.pauses.least = max(2*time.Duration(m.set.HeartbeatMS)*time.Millisecond, pauseMin)
 	m.driver.peers.grace = 2 * time.Duration(m.set.ElectionMS) * time.Millisecond
+	m.driver.refusedOffers.pause = time.Duration(m.set.ElectionMS) * time.Millisecond
 	m.driver.peers.config = started.Joined
 	m.driver.peers.removed = m.published.removed
 	recovered := m.replica.Apply.State()

@@ -3,6 +3,7 @@ package driver
 import (
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
@@ -22,6 +23,8 @@ type peerHandler struct {
 
 	// receiving allows one incoming snapshot at a time, because two would only compete for the disk.
 	receiving sync.Mutex
+	backoff   transferBackoff // guarded by receiving
+	room      func() room
 }
 
 // OnFrame decodes a message from a peer and queues it for the core actor, which runs Raft. For a malformed message
@@ -75,15 +78,21 @@ func (h *peerHandler) OnPeerClosed(id raft.NodeID) {
 
 // OnSnapshot accepts a snapshot transfer, and returns the sink to which the transport writes the file. The leader
 // sends a snapshot when its log no longer holds the entries that this member needs next. OnSnapshot returns
-// tcp.ErrBusy during another transfer.
+// tcp.ErrBusy during another transfer, and errDeclined while a snapshot is unlikely to fit.
 func (h *peerHandler) OnSnapshot(from raft.NodeID, incarnation raft.Incarnation, offer tcp.SnapshotOffer) (tcp.SnapshotSink, error) {
 	if !h.receiving.TryLock() {
 		return nil, tcp.ErrBusy
+	}
+	if !h.backoff.admit(time.Now(), offer.Size, h.room()) {
+		h.receiving.Unlock()
+		h.driver.noRoomForSnapshot.Store(uint64(offer.Meta.Last.Index))
+		return nil, errDeclined
 	}
 	done := h.driver.metrics.ReceivingSnapshot(from)
 	r, err := h.driver.replica.ReceiveSnapshot(snapshot.Incoming{Last: offer.Meta.Last, Size: offer.Size, Digest: offer.File})
 	if err != nil {
 		done(err)
+		h.backoff.end(time.Now(), offer.Size, err)
 		h.receiving.Unlock()
 		h.driver.snapshotFailed(offer.Meta.Last.Index, offer.Size, err)
 		h.driver.log.Warn("cannot receive a snapshot", "peer", from.String(), "error", err)
@@ -148,6 +157,7 @@ func (s *incomingSnapshot) end(err error) {
 	if !s.finished {
 		s.finished = true
 		s.done(err)
+		s.handler.backoff.end(time.Now(), s.size-s.receiver.Offset(), err)
 		s.handler.receiving.Unlock()
 	}
 }
@@ -158,7 +168,13 @@ func (d *driver) sendSnapshot(order replica.SnapshotOrder) {
 	done := d.metrics.SendingSnapshot(order.To)
 	unreadable, err := d.streamSnapshot(order)
 	done(err)
-	if err != nil && !errors.Is(err, tcp.ErrClosed) {
+	switch refusedAgain := d.refusedOffers.note(order.To, err); {
+	case refusedAgain:
+		select { // Raft repeats the offer as soon as it learns the outcome
+		case <-time.After(d.refusedOffers.pause):
+		case <-d.stop:
+		}
+	case err != nil && !errors.Is(err, tcp.ErrClosed):
 		d.log.Warn("cannot send snapshot", "peer", order.To.String(), "last", order.Last.String(), "error", err)
 	}
 	d.post(replica.SnapshotSentEvent{To: order.To, Last: order.Last, OK: err == nil, Unreadable: unreadable})
@@ -172,7 +188,9 @@ func (d *driver) streamSnapshot(order replica.SnapshotOrder) (unreadable bool, e
 		return !disk.Passing(err), err
 	}
 	defer file.Close()
-	d.log.Info("sending snapshot", "peer", order.To.String(), "last", order.Last.String(), "bytes", file.Size())
+	if !d.refusedOffers.has(order.To) {
+		d.log.Info("sending snapshot", "peer", order.To.String(), "last", order.Last.String(), "bytes", file.Size())
+	}
 	offer := tcp.SnapshotOffer{Term: order.Term, Meta: file.Meta(), Size: file.Size(), File: file.Digest()}
 	err = d.network.SendSnapshot(d.trusted, order.To, offer, file)
 	return file.Failed() != nil, err
