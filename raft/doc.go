@@ -291,6 +291,10 @@
 // is also dropped and gets a Disown, but it proves nothing, because it may merely be
 // delayed. A member announces its Life to all peers on its first tick.
 //
+// Only a leader learns a follower's position. A follower's rollback can therefore
+// stay undetected while that leader is unreachable, and a single rolled-back disk
+// can then complete a quorum that lacks a committed entry.
+//
 // The driver persists a mark's index once per second, and a new Life, a new term or a
 // detected rollback immediately. The Node uses a mark without waiting for that write.
 //

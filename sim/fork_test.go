@@ -43,6 +43,44 @@ func TestForkVerdicts(t *testing.T) {
 	}
 }
 
+// The manual states that one reverted disk can lose an acknowledged write (docs/reference/recovery-rules.md). Each case
+// loses the write only if its fault is injected.
+func TestOneRevertedDiskLosesWrite(t *testing.T) {
+	const begin = "seed 1\nexpect leader\ntransfer leader 1\nexpect leader 1\nput x 1\nwait 2s\nclone 3\n"
+	for name, c := range map[string]struct{ header, steps, fault string }{
+		"the other member with the write is down": {"nodes 3\n", `isolate 2
+			put x 2
+			wait 2s
+			%s
+			restore 3 for 100ms
+			reconnect`, "crash 1"},
+		"a member with the write learns of the commit late": {"nodes 5\nelection 1s\n", `cut 1-4 1-5
+			%s
+			send put x 2 on 1 as w
+			expect log 3 has w
+			wait 10ms
+			cut 1-3
+			restore 3 for 10ms
+			expect answer w ok
+			expect committed w on 2
+			crash 1
+			hint 4 closed 1
+			hint 5 closed 1`, "delay 1>2 400ms"},
+	} {
+		for _, fault := range []string{c.fault, ""} {
+			s, err := ParseScenario(c.header + begin + fmt.Sprintf(c.steps, fault) + "\nexpect value x 2")
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := Run(Options{Scenario: s})
+			lost := strings.Contains(r.Fork, "without the committed entry")
+			if lost != (fault != "") || !lost && r.Failure != nil {
+				t.Errorf("%s, with the fault %q: fork %q; failure: %v", name, fault, r.Fork, r.Failure)
+			}
+		}
+	}
+}
+
 // With --rejoin=never, an empty member keeps running after it has met a peer with data. If that peer is wiped too, the
 // member must still wait for the third disk, and may bootstrap a cluster only once no disk has the data.
 func TestForkAfterWitnessIsWiped(t *testing.T) {
