@@ -107,7 +107,7 @@ func (h *Hub) Close(id StreamID) {
 }
 
 // Grant adds flow-control credit to a stream. Two kinds of response need no credit, because their
-// number is bounded anyway: direct responses to the client's requests, and cancellations, of which each
+// number is bounded anyway: the single response to a client's request, and cancellations, of which each
 // watcher gets at most one.
 func (h *Hub) Grant(id StreamID, more Credit) {
 	if s := h.streams[id]; s != nil {
@@ -191,8 +191,10 @@ func (h *Hub) Cancel(id StreamID, watch WatchID) []WatchResponse {
 }
 
 // RequestProgress returns a progress notification: the revision up to which the stream has received all
-// events. As in etcd, it returns nothing if the stream has no watchers, or if any of its watchers is
-// behind or starts at a future revision.
+// events. As in etcd, it returns nothing if the stream has no watchers, or if any of its watchers is behind.
+//
+// A notification for the whole stream would move a watcher of a future revision back, because clients resume after the
+// notification's revision. On such a stream, each other watcher gets a notification of its own, which costs credit.
 func (h *Hub) RequestProgress(id StreamID) []WatchResponse {
 	s := h.streams[id]
 	if s == nil || len(s.list) == 0 {
@@ -200,10 +202,25 @@ func (h *Hub) RequestProgress(id StreamID) []WatchResponse {
 	}
 	for _, w := range s.list {
 		if !h.upToDate(w) {
-			return nil
+			return h.separateProgress(s)
 		}
 	}
 	return []WatchResponse{{ID: NoWatchID, Revision: h.published}}
+}
+
+// separateProgress returns a progress notification for each watcher of s whose start revision has been reached, unless
+// a watcher of s is behind.
+func (h *Hub) separateProgress(s *stream) (responses []WatchResponse) {
+	if s.lagging.Len() > 0 {
+		return nil
+	}
+	for _, w := range s.list {
+		if h.upToDate(w) && s.credit.available() {
+			s.credit.Responses--
+			responses = append(responses, WatchResponse{ID: w.id, Revision: h.published})
+		}
+	}
+	return responses
 }
 
 // FinalProgress returns the progress notifications to send before the server ends a stream. A client resumes a watch

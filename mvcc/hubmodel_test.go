@@ -189,12 +189,40 @@ func (h *hubModel) checkProgress(t *rapid.T, id mvcc.StreamID, got []mvcc.WatchR
 		return
 	}
 	s := h.streams[id]
-	if len(got) != 1 || got[0].ID != mvcc.NoWatchID || got[0].Revision != h.published || s == nil || len(s.watchers) == 0 {
+	if got[0].ID != mvcc.NoWatchID {
+		h.checkSeparateProgress(t, s, got)
+		return
+	}
+	if len(got) != 1 || got[0].Revision != h.published || s == nil || len(s.watchers) == 0 {
 		t.Fatalf("progress: %+v", got)
 	}
 	for _, w := range s.watchers {
 		h.checkWatchedTo(t, w, got[0].Revision)
 	}
+}
+
+// checkSeparateProgress checks the notifications that replace that of the whole stream.
+func (h *hubModel) checkSeparateProgress(t *rapid.T, s *streamModel, got []mvcc.WatchResponse) {
+	if h.begun(s) == len(s.watchers) {
+		t.Fatalf("separate progress without a watcher of a future revision: %+v", got)
+	}
+	for _, r := range got {
+		if r.Revision != h.published || s.credit.Responses < 1 {
+			t.Fatalf("progress %+v with credit %+v", r, s.credit)
+		}
+		s.credit.Responses--
+		h.checkWatchedTo(t, s.watchers[r.ID], r.Revision)
+	}
+}
+
+// begun counts the watchers of s whose start revision has been reached.
+func (h *hubModel) begun(s *streamModel) (n int) {
+	for _, w := range s.watchers {
+		if w.req.StartRevision <= h.published {
+			n++
+		}
+	}
+	return n
 }
 
 // checkWatchedTo checks that w has everything up to rev, as a response says.
@@ -344,16 +372,18 @@ func (h *hubModel) settle(t *rapid.T) {
 	slices.Sort(ids)
 	for _, id := range ids {
 		s := h.streams[id]
-		complete := len(s.watchers) > 0
 		for _, w := range s.watchers {
 			if c := h.next(w); c != nil {
 				t.Fatalf("%+v never got %+v", w.req, *c)
 			}
-			complete = complete && w.req.StartRevision <= h.published
+		}
+		want := h.begun(s)
+		if want == len(s.watchers) {
+			want = min(want, 1)
 		}
 		got := h.hub.RequestProgress(id)
-		if complete != (len(got) == 1) {
-			t.Fatalf("progress of a complete stream (%v): %+v", complete, got)
+		if len(got) != want {
+			t.Fatalf("progress of a complete stream: %+v, want %d responses", got, want)
 		}
 		h.checkProgress(t, id, got)
 		h.hub.Grant(id, mvcc.Credit{Responses: -s.credit.Responses, Bytes: -s.credit.Bytes})

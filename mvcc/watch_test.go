@@ -377,9 +377,10 @@ func TestWatchProgress(t *testing.T) {
 	future := from("a", "", 5)
 	future.ProgressNotify = true
 	x.watch(future)
-	x.note(x.h.RequestProgress(theStream))
-	x.h.ProgressTick(x.emit) // not for the watch to come
+	x.note(x.h.RequestProgress(theStream)) // only for the watch that has begun
 	x.expect("1: created", "0: progress@3")
+	x.h.ProgressTick(x.emit) // not for the watch to come
+	x.expect("0: progress@3")
 	past := from("a", "", 1)
 	x.note(x.h.Cancel(theStream, 1))
 	x.watch(past)
@@ -388,6 +389,24 @@ func TestWatchProgress(t *testing.T) {
 	x.catchUp()
 	x.note(x.h.RequestProgress(theStream))
 	x.expect("2: put a=1@3", "-1: progress@3")
+}
+
+// A client takes the progress of its stream for that of every watcher that it hasn't seen canceled.
+func TestProgressFollowsNoticeOfCompaction(t *testing.T) {
+	x := newWatching(t, 0)
+	x.put("a", "1")
+	x.put("a", "2")
+	x.publish()
+	x.watch(from("b", "", 0))
+	x.watch(from("a", "", 2))
+	x.expect("0: created", "1: created")
+	if err := x.s.Compact(3); err != nil {
+		t.Fatal(err)
+	}
+	x.note(x.h.RequestProgress(theStream))
+	x.catchUp()
+	x.note(x.h.RequestProgress(theStream))
+	x.expect("1: canceled compacted=3", "-1: progress@3")
 }
 
 // #15271: after a snapshot was installed every watcher goes on where it was.

@@ -85,7 +85,7 @@ type Credit struct {
 }
 
 // Cost returns the flow-control credit that the Hub deducted for r. The caller can grant that credit again once r is
-// sent. r must carry events or be a periodic progress notification; other responses consume no credit.
+// sent. r must carry events or one watcher's progress; other responses consume no credit.
 func (r *WatchResponse) Cost() Credit {
 	c := Credit{Responses: 1}
 	for _, ev := range r.Events {

@@ -32,7 +32,8 @@
 // sentinel that watches all keys. Its events show when a change has reached the stream, so the next step never
 // overtakes the previous step's events. For a watcher that starts at a past revision, only the events are compared, not
 // their batching. Before a step that could affect such a watcher, the test waits long enough for etcd's sync loop to
-// serve it.
+// serve it. While a stream has a watcher of a future revision, the progress notifications of its other watchers are not
+// compared, because only Holdfast sends them.
 //
 // # When responses differ
 //

@@ -35,8 +35,9 @@ type watchLog struct {
 // watchHistory is what one watcher received, from its creation on.
 type watchHistory struct {
 	title      string
-	fromPast   bool // it began in the past: only its events are compared, not their batches
-	fragmented bool // the last response was a fragment
+	start      int64 // the requested revision
+	fromPast   bool  // it began in the past: only its events are compared, not their batches
+	fragmented bool  // the last response was a fragment
 	lines      []string
 }
 
@@ -114,6 +115,9 @@ func (w *watchLog) record(r *pb.WatchResponse) {
 	if r.Created {
 		w.begin(r)
 	}
+	if w.isSeparateProgress(r) {
+		return
+	}
 	h := w.open[r.WatchId]
 	switch {
 	case r.Created && r.Canceled:
@@ -154,6 +158,21 @@ func (w *watchLog) record(r *pb.WatchResponse) {
 	}
 }
 
+// isSeparateProgress recognizes a known difference. On a stream with a watcher of a future revision, etcd ignores a
+// progress request, and Holdfast notifies each other watcher.
+func (w *watchLog) isSeparateProgress(r *pb.WatchResponse) bool {
+	h, revision := w.open[r.WatchId], r.Header.GetRevision()
+	if h == nil || h.start > revision || r.Created || r.Canceled || len(r.Events) > 0 {
+		return false
+	}
+	for _, other := range w.open {
+		if other.start > revision {
+			return true
+		}
+	}
+	return false
+}
+
 // addCancels adds the number of canceled watchers by reason; "" stands for the client.
 func (w *watchLog) addCancels(to map[string]int) {
 	w.mu.Lock()
@@ -171,6 +190,7 @@ func (w *watchLog) begin(r *pb.WatchResponse) {
 	} else {
 		c := w.unanswered[0]
 		w.unanswered = w.unanswered[1:]
+		h.start = c.StartRevision
 		h.fromPast = c.StartRevision > 0 && c.StartRevision <= r.Header.GetRevision()
 	}
 	if !r.Canceled {
