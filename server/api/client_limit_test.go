@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
+	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/waitlimit"
 )
@@ -114,6 +116,44 @@ func testWatchersPerConnection(t *testing.T, conn, otherConn context.Context) {
 	if r := create(one); !refused(r) {
 		t.Errorf("and one too many: %v", r)
 	}
+}
+
+// slowHub is a backend whose hub, like that of a busy member, handles a create request only when released.
+type slowHub struct {
+	Backend
+	release chan struct{}
+}
+
+type slowStream struct {
+	WatchStream
+	release chan struct{}
+}
+
+func (b slowHub) OpenWatch(sink func([]mvcc.WatchResponse)) WatchStream {
+	return slowStream{b.Backend.OpenWatch(sink), b.release}
+}
+
+func (s slowStream) Create(r mvcc.WatchRequest, session auth.Session) {
+	go func() {
+		<-s.release
+		s.WatchStream.Create(r, session)
+	}()
+}
+
+func TestRefusedWatchKeepsItsPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTester(t, func(b *fakeBackend) { b.limits.WatchersMax = 1 })
+		defer close(s.b.stopped)
+		hub := slowHub{s.b, make(chan struct{})}
+		w := openWatch(t, NewService(hub))
+		w.create(&pb.WatchCreateRequest{Key: []byte("a"), WatchId: 1})
+		w.create(&pb.WatchCreateRequest{Key: []byte("b"), WatchId: 2})
+		synctest.Wait()
+		close(hub.release)
+		if first, second := w.next(), w.next(); first.WatchId != 1 || first.Canceled || !second.Canceled {
+			t.Errorf("got %v and then %v, want a confirmation and then a refusal", first, second)
+		}
+	})
 }
 
 // A user, or without users a machine, may have so many requests in progress.

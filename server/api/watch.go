@@ -119,11 +119,13 @@ func (s *Service) receiveWatch(conn WatchConn, stream WatchStream, q *watchQueue
 // queued events, and waitUntilDrained bounds the responses to requests.
 type watchQueue struct {
 	mu      sync.Mutex
-	drained sync.Cond
+	changed sync.Cond
 	items   []mvcc.WatchResponse
 	spare   []mvcc.WatchResponse // the slice that was taken before
-	closed  bool
-	ready   chan struct{}
+	// creating counts the create requests whose response is still to be pushed.
+	creating int
+	closed   bool
+	ready    chan struct{}
 }
 
 // watchBacklog is how many responses may be queued while the client's next
@@ -132,7 +134,7 @@ const watchBacklog = 512
 
 func newWatchQueue() *watchQueue {
 	q := &watchQueue{ready: make(chan struct{}, 1)}
-	q.drained.L = &q.mu
+	q.changed.L = &q.mu
 	return q
 }
 
@@ -141,21 +143,43 @@ func (q *watchQueue) waitUntilDrained() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for len(q.items) >= watchBacklog && !q.closed {
-		q.drained.Wait()
+		q.changed.Wait()
 	}
 	return !q.closed
+}
+
+// expectCreated announces a create request for the hub.
+func (q *watchQueue) expectCreated() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.creating++
+}
+
+// waitUntilCreated waits until the hub has responded to all announced requests, or the stream has ended.
+func (q *watchQueue) waitUntilCreated() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for q.creating > 0 && !q.closed {
+		q.changed.Wait()
+	}
 }
 
 func (q *watchQueue) close() {
 	q.mu.Lock()
 	q.closed = true
 	q.mu.Unlock()
-	q.drained.Broadcast()
+	q.changed.Broadcast()
 }
 
 func (q *watchQueue) push(responses []mvcc.WatchResponse) {
 	q.mu.Lock()
 	q.items = append(q.items, responses...)
+	for i := range responses {
+		if responses[i].Created && q.creating > 0 {
+			q.creating--
+			q.changed.Broadcast()
+		}
+	}
 	q.mu.Unlock()
 	select {
 	case q.ready <- struct{}{}:
@@ -170,7 +194,7 @@ func (q *watchQueue) take() []mvcc.WatchResponse {
 	clear(q.spare)
 	taken := q.items
 	q.items, q.spare = q.spare[:0], taken
-	q.drained.Broadcast()
+	q.changed.Broadcast()
 	return taken
 }
 
@@ -245,8 +269,8 @@ func (w *watchSender) finish(q *watchQueue, end error) error {
 	return end
 }
 
-// creditOf returns the credit to grant after responses were sent. Events and periodic progress return their cost. A new
-// watcher adds credit for one response, and a canceled watcher removes it.
+// creditOf returns the credit to grant after responses were sent. Events and a watcher's progress return their cost. A
+// new watcher adds credit for one response, and a canceled watcher removes it.
 func creditOf(responses []mvcc.WatchResponse) (sum mvcc.Credit) {
 	for i := range responses {
 		switch r := &responses[i]; {

@@ -50,7 +50,7 @@ type watchCreator struct {
 func (c *watchCreator) create(ctx context.Context, r mvcc.WatchRequest) (err error) {
 	var session auth.Session
 	if r.StartRevision < 0 { // as in etcd, the hub refuses this revision before it checks permissions
-		c.stream.Create(r, session)
+		c.pass(r, session)
 		return nil
 	}
 	session, err = c.service.authorizer.readSession(ctx, r.Key, r.End)
@@ -58,7 +58,7 @@ func (c *watchCreator) create(ctx context.Context, r mvcc.WatchRequest) (err err
 	case err == nil:
 		c.accepted = true
 		c.shown.Latest.Store(new(diagnosis.KeyOf(r.Key)))
-		c.stream.Create(r, session)
+		c.pass(r, session)
 	case credentialsRefused(err) && logsInPerStream(ctx) && (c.accepted || c.service.rejected.add(ctx)):
 		return errCredentialsChanged
 	case errors.Is(err, auth.ErrOldRevision):
@@ -71,7 +71,16 @@ func (c *watchCreator) create(ctx context.Context, r mvcc.WatchRequest) (err err
 	return nil
 }
 
+// pass hands a watch to the hub, which responds later.
+func (c *watchCreator) pass(r mvcc.WatchRequest, session auth.Session) {
+	c.queue.expectCreated()
+	c.stream.Create(r, session)
+}
+
+// refuse responds in place of the hub. A refusal names no watch, so clients can match it to its request only by the
+// order of the responses. It must therefore follow the hub's responses to earlier requests.
 func (c *watchCreator) refuse(key []byte, reason error) {
+	c.queue.waitUntilCreated()
 	c.shown.Failed(key, reason)
 	c.queue.push([]mvcc.WatchResponse{{ID: mvcc.NoWatchID, Created: true, Canceled: true,
 		CancelReason: reason.Error(), Revision: c.service.backend.Head().Revision}})
