@@ -2,7 +2,6 @@ package grpcproxy
 
 import (
 	"context"
-	"errors"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -102,47 +101,5 @@ func TestRevokedPermissionEndsWatch(t *testing.T) {
 	}
 	if ctx.Err() != nil {
 		t.Error("the watch goes on")
-	}
-}
-
-// A proxy owns a key when authentication is enabled through a member.
-func TestLeasingRespectsAuth(t *testing.T) {
-	p, anonymous, direct := startBehindProxy(t, func(c *Config) { c.LeasingPrefix = "leasing/" })
-	ctx := testContext(t)
-	must(anonymous.Put(ctx, "secret", "s"))(t)
-	must(anonymous.Get(ctx, "secret"))(t) // now owned
-	withAuth(t, direct)
-	read, write := clientv3.OpGet("secret"), clientv3.OpPut("a", "1")
-	transactions := map[string]clientv3.Op{
-		"a transaction that reads":     clientv3.OpTxn(nil, []clientv3.Op{read}, nil),
-		"a comparison":                 clientv3.OpTxn([]clientv3.Cmp{clientv3.Compare(clientv3.Value("secret"), "=", "s")}, nil, nil),
-		"a read in place of any write": clientv3.OpTxn(nil, []clientv3.Op{read}, []clientv3.Op{write}),
-	}
-	alice := connect(t, p.Addr(), asUser("alice"))
-	for name, op := range transactions {
-		if _, err := alice.Do(ctx, op); !errors.Is(err, rpctypes.ErrPermissionDenied) {
-			t.Errorf("%s by alice: %v", name, err)
-		}
-	}
-	refused := func(op clientv3.Op) bool {
-		_, err := anonymous.Do(ctx, op)
-		return errors.Is(err, rpctypes.ErrUserEmpty)
-	}
-	poll.Until(t, "a refused read", func() bool { return refused(read) })
-	poll.Until(t, "a refused serializable read", func() bool { return refused(clientv3.OpGet("secret", clientv3.WithSerializable())) })
-	root := connect(t, p.Addr(), asUser("root"))
-	for name, op := range transactions {
-		if !refused(op) {
-			t.Errorf("%s works without a login", name)
-		}
-		if r := must(root.Do(ctx, op))(t).Txn(); !r.Succeeded || r.Header.GetRevision() == 0 {
-			t.Errorf("%s by root: %v", name, r)
-		}
-	}
-	// A write with a login must also change the owned key, which is served again without authentication.
-	must(root.Txn(ctx).Then(clientv3.OpPut("secret", "new")).Commit())(t)
-	must(root.AuthDisable(ctx))(t)
-	if r := must(anonymous.Txn(ctx).Then(read).Commit())(t); string(r.Responses[0].GetResponseRange().Kvs[0].Value) != "new" {
-		t.Errorf("after the write: %v", r)
 	}
 }

@@ -118,7 +118,8 @@ func (c *cache) get(request string) *pb.RangeResponse {
 // add caches a response. The caller must not modify the response afterwards.
 func (c *cache) add(request string, i interval, fixed int64, resp *pb.RangeResponse) {
 	size := len(request) + proto.Size(resp)
-	if request == "" || size > entryBytesMax {
+	// A negative revision means the latest, but written wouldn't invalidate its entry.
+	if request == "" || size > entryBytesMax || fixed < 0 {
 		return
 	}
 	c.mu.Lock()

@@ -32,9 +32,11 @@ type Config struct {
 	// it; if it is "", MemberList returns the members.
 	AdvertiseURL string
 
-	Namespace     string
-	LeasingPrefix string // empty disables leasing
-	Ordering      bool   // serializable reads never go back in time
+	Namespace string
+	Ordering  bool // serializable reads never go back in time
+	// LeasingPrefix has no effect, except for a warning. etcd's leasing library applies some writes twice, and serves
+	// stale linearizable reads.
+	LeasingPrefix string
 
 	ResolverPrefix string // empty disables the discovery of other proxies
 	ResolverTTL    int    // seconds

@@ -11,15 +11,15 @@
 // KV requests pass through the following layers. Each layer implements [keys] and has its own file:
 //
 //	cached      serves serializable ranges from memory
-//	leased      serves linearizable reads of keys that the proxy owns (optional)
 //	namespaced  adds a prefix to the keys of requests, strips it from those of responses
 //	ordered     keeps serializable reads from going back in time (optional)
 //	members     sends each request to the next healthy member
 //
 // A cached response is at most ten seconds old, and never older than an acknowledged write to its
 // keys through this proxy. To guarantee that, the cache compares revisions: a write at revision 7
-// invalidates responses from before revision 7, including responses that are still in flight. With
-// ordered reads, a response is also never older than any other response that the proxy has seen.
+// invalidates responses from before revision 7, including responses that are still in flight. A read
+// that misses the cache can still reach a member that hasn't applied the write. Only with ordered
+// reads is a response never older than any other response that the proxy has seen.
 // Reads with a token are never served from the cache, because only the members know the caller's
 // permissions.
 //
@@ -36,7 +36,7 @@
 // A client can join an existing shared watch if it would miss no event: its start revision must be
 // one that the shared watch hasn't passed yet, or the newest revision. The newest revision is the
 // maximum of a member's revision and the revisions that the proxy has seen, so a client that puts a
-// key through the proxy and then watches the key doesn't get its own put. For example, suppose a
+// key through the proxy and then joins a watch doesn't get its own put. For example, suppose a
 // shared watch has passed revision 8 and the newest revision is 12. A client that starts at
 // revision 9 joins. A client that asks only for new events also joins, and doesn't get revisions 9
 // to 12. A client that starts at revision 5 gets a separate shared watch.
@@ -45,12 +45,13 @@
 // that have caught up therefore merge at the next event or progress notification.
 //
 // If a client stops reading, its queue fills up. The proxy then detaches the client's watches from
-// their shared watches, and reattaches them at the same position once the queue has drained. A slow
-// client therefore delays no other client and uses bounded memory.
+// their shared watches, and reattaches each at its first missed event once the queue has drained. A
+// slow client therefore delays no other client and uses bounded memory.
 //
 // A client may request the progress of its whole stream (WatchProgressRequest). The proxy forwards
-// the request, and the member responds after all earlier events. When every shared watch of the
-// client has received its response, the client gets the lowest of their revisions.
+// the request, and the member responds after all earlier events. The client gets its response once
+// all its watches have reached the same revision ([progressRound]). A watch of a future revision
+// delays neither the member's response ([watchUpstream.askProgress]) nor the client's.
 //
 // # Leases
 //
@@ -93,13 +94,13 @@
 //   - MaxConcurrentStreams applies to gRPC; in etcd's proxy it applies only to HTTP.
 //   - Locks, lease revocations and changes to users or permissions that pass through the proxy
 //     invalidate the cache.
+//   - LeasingPrefix is ignored.
 //
 // # Limitations
 //
 //   - Like etcd's proxy, this proxy doesn't serve JSON over HTTP (/v3/…); members do.
 //   - Watches with different tokens or different ranges aren't coalesced, even if the ranges
 //     overlap.
-//   - Leasing uses etcd's client library, which requires a cluster without authentication. The
-//     proxy polls the cluster, and serves no owned key from memory once authentication is enabled.
-//     The library then retries without a pause, and writes hang once its lease has expired.
+//   - The namespace applies only to keys. Leases, snapshots, compactions and administration concern
+//     the whole cluster.
 package grpcproxy

@@ -70,6 +70,20 @@ func TestCachedReads(t *testing.T) {
 	}
 }
 
+// A negative revision means the latest, in a range request and in a transaction.
+func TestReadOfNegativeRevisionSeesWrites(t *testing.T) {
+	_, through, _ := startBehindProxy(t)
+	ctx := testContext(t)
+	read := clientv3.OpGet("a", clientv3.WithRev(-1), clientv3.WithSerializable())
+	for i, earlier := range []clientv3.Op{read, clientv3.OpTxn(nil, []clientv3.Op{read}, nil)} {
+		must(through.Do(ctx, earlier))(t)
+		want := must(through.Put(ctx, "a", ""))(t).Header.Revision
+		if kvs := must(through.Do(ctx, read))(t).Get().Kvs; len(kvs) != 1 || kvs[0].ModRevision != want {
+			t.Errorf("case %d: %v after the put at revision %d", i, kvs, want)
+		}
+	}
+}
+
 // TestCachedTxn: the ranges of a transaction that writes nothing are kept in memory.
 func TestCachedTxn(t *testing.T) {
 	p, through, _ := startBehindProxy(t)
@@ -167,7 +181,7 @@ func TestRangeStream(t *testing.T) {
 // TestErrorsKeepTheirCode: errors of a member reach the client unchanged.
 func TestErrorsKeepTheirCode(t *testing.T) {
 	for name, change := range map[string]func(*Config){
-		"plain": func(*Config) {}, "in a space": func(c *Config) { c.Namespace = "a/" }, "leased": func(c *Config) { c.LeasingPrefix = "leases/" },
+		"plain": func(*Config) {}, "in a space": func(c *Config) { c.Namespace = "a/" },
 	} {
 		_, through, direct := startBehindProxy(t, change)
 		ctx := testContext(t)

@@ -28,6 +28,10 @@ import (
 // stopGrace is how long Stop waits for requests in progress.
 const stopGrace = 5 * time.Second
 
+// leasingIgnored is the warning for Config.LeasingPrefix.
+const leasingIgnored = "--experimental-leasing-prefix is ignored, so a proxy that still leases keys won't see this proxy's writes: " +
+	"stop all such proxies, and remove the flag"
+
 // Proxy is a running proxy.
 type Proxy struct {
 	config        Config
@@ -46,12 +50,11 @@ type Proxy struct {
 	ctx    context.Context // for background work
 	cancel context.CancelFunc
 	work   sync.WaitGroup
-	leased func() // stops leasing; nil without LeasingPrefix
 	inner  *clientv3.Client
 	failed chan error
 }
 
-// Start starts a proxy. With Ordering or LeasingPrefix, it first waits until a member responds or ctx ends.
+// Start starts a proxy. With Ordering, it first waits until a member responds or ctx ends.
 func Start(ctx context.Context, config Config) (*Proxy, error) {
 	if err := config.check(); err != nil {
 		return nil, err
@@ -73,6 +76,9 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 		return nil, err
 	}
 	config.Log.Info("listening for gRPC proxy client requests", "address", config.ListenAddr)
+	if config.LeasingPrefix != "" {
+		config.Log.Warn(leasingIgnored, "prefix", config.LeasingPrefix)
+	}
 	var secure *tls.Config
 	if source != nil {
 		secure = source.Server()
@@ -155,23 +161,7 @@ func (p *Proxy) layers() (top, uncached keys, err error) {
 	if n != "" {
 		k = &namespaced{k, n}
 	}
-	uncached = k
-	if p.config.LeasingPrefix != "" {
-		l, end, err := newLeased(p.inner, k, p.config.LeasingPrefix)
-		if err != nil {
-			return nil, nil, fmt.Errorf("leasing: %w", err)
-		}
-		k, p.leased = l, end
-		p.work.Go(func() { l.followAuth(p.ctx, pb.NewAuthClient(p.client.ActiveConnection()), p.authEnabled) })
-	}
-	top = &cached{keys: k, cache: p.cache, metrics: p.metrics, latest: minimum}
-	return top, uncached, nil
-}
-
-// authEnabled is called when leasing finds authentication enabled. The cache may hold recent copies of owned keys.
-func (p *Proxy) authEnabled() {
-	p.cache.clear(0)
-	p.config.Log.Warn("authentication is enabled, which leasing doesn't support; restart the proxy without --experimental-leasing-prefix")
+	return &cached{keys: k, cache: p.cache, metrics: p.metrics, latest: minimum}, k, nil
 }
 
 // waitForRevision waits for a first linearizable read, whose revision becomes the lower bound for ordered reads.
@@ -284,9 +274,6 @@ func (p *Proxy) Stop() {
 	}
 	p.port.close()
 	p.stopServers()
-	if p.leased != nil {
-		p.leased()
-	}
 	p.work.Wait()
 	for _, c := range []*clientv3.Client{p.inner, p.client} {
 		if c != nil {

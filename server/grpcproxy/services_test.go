@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -181,7 +183,7 @@ func TestLockWithoutKeyIsRefused(t *testing.T) {
 
 // TestConcurrency: the client library's sessions, mutexes and transactions work through a proxy with all options.
 func TestConcurrency(t *testing.T) {
-	_, through, _ := startBehindProxy(t, func(c *Config) { c.Namespace, c.Ordering, c.LeasingPrefix = "a/", true, "leasing/" })
+	_, through, _ := startBehindProxy(t, func(c *Config) { c.Namespace, c.Ordering = "a/", true })
 	ctx := testContext(t)
 	session := must(concurrency.NewSession(through, concurrency.WithTTL(10)))(t)
 	defer session.Close()
@@ -222,37 +224,30 @@ func TestConcurrency(t *testing.T) {
 	}
 }
 
-// TestLeasing: linearizable reads through two proxies that lease keys never return an old value.
-func TestLeasing(t *testing.T) {
-	member := servertest.Start(t, 1).Addr(0)
-	lease := func(c *Config) { c.LeasingPrefix = "leasing/" }
-	one, two := connect(t, startProxy(t, member, lease).Addr()), connect(t, startProxy(t, member, lease).Addr())
+// With a leasing prefix, the proxy warns, applies each write once, reads from the members, and writes no key of its own.
+func TestLeasingPrefixIsIgnored(t *testing.T) {
+	log := must(os.Create(filepath.Join(t.TempDir(), "log")))(t)
+	defer log.Close()
+	_, through, direct := startBehindProxy(t, func(c *Config) {
+		c.LeasingPrefix, c.Log = "leasing/", slog.New(slog.NewTextHandler(log, nil))
+	})
 	ctx := testContext(t)
-	for i := range 10 {
-		value := fmt.Sprint(i)
-		must(one.Put(ctx, "k", value))(t)
-		for _, c := range []*clientv3.Client{one, two, one} {
-			if r := must(c.Get(ctx, "k"))(t); string(r.Kvs[0].Value) != value {
-				t.Fatalf("%s, want %s", r.Kvs[0].Value, value)
-			}
-		}
-		one, two = two, one
+	must(through.Put(ctx, "k", "1"))(t)
+	if kv := must(through.Get(ctx, "k"))(t).Kvs[0]; kv.Version != 1 {
+		t.Errorf("version %d after one put", kv.Version)
 	}
-	must(one.Put(ctx, "calm", "1"))(t)
-	must(one.Get(ctx, "calm"))(t) // the proxy now owns the key
-	asked := func() float64 {
-		return scrape(t, "http://"+member+"/metrics", `grpc_server_started_total\{grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"\}`)
+	must(direct.Put(ctx, "k", "2"))(t)
+	if kv := must(through.Get(ctx, "k"))(t).Kvs[0]; string(kv.Value) != "2" {
+		t.Errorf("%s after a direct put of 2", kv.Value)
 	}
-	before := asked()
-	for range 20 {
-		must(one.Get(ctx, "calm"))(t)
+	if n := must(through.Delete(ctx, "k"))(t).Deleted; n != 1 {
+		t.Errorf("%d keys deleted, want 1", n)
 	}
-	if n := asked() - before; n != 0 {
-		t.Errorf("the member was asked %v times for 20 reads of a key that the proxy owns", n)
+	if left := must(direct.Get(ctx, "", clientv3.WithPrefix()))(t).Kvs; len(left) > 0 {
+		t.Errorf("keys are left: %v", left)
 	}
-	must(two.Put(ctx, "calm", "2"))(t)
-	if r := must(one.Get(ctx, "calm"))(t); string(r.Kvs[0].Value) != "2" {
-		t.Errorf("%s after another proxy's put", r.Kvs[0].Value)
+	if text := must(os.ReadFile(log.Name()))(t); !strings.Contains(string(text), "--experimental-leasing-prefix is ignored") {
+		t.Errorf("no warning in %s", text)
 	}
 }
 

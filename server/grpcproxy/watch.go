@@ -137,9 +137,8 @@ func (s *watchStream) cancel(id int64) {
 	if w == nil {
 		return
 	}
-	s.remove(w)
+	s.end(w, &pb.WatchResponse{Header: s.lastHeader(), WatchId: id, Canceled: true})
 	s.hub.detach(w)
-	s.push(&pb.WatchResponse{Header: s.lastHeader(), WatchId: id, Canceled: true})
 }
 
 // askProgress handles a progress request. The member reports the progress of each shared watch after all earlier

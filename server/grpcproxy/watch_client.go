@@ -16,13 +16,14 @@ import (
 // stream.
 const noWatch = -1
 
-// clientWatch is a watch that a client has created. The upstream's mutex guards shared, next and answered; the other
-// fields are immutable.
+// clientWatch is a watch that a client has created. The upstream's mutex guards shared, next and answered, and the
+// stream's mutex guards confirmed and heard. The other fields are immutable.
 type clientWatch struct {
 	stream *watchStream
 	caller caller
 	span   span
 	id     int64
+	start  int64 // the requested revision, or 0
 
 	skip     []mvccpb.Event_EventType // event types that the client filters out
 	prevKV   bool
@@ -35,11 +36,14 @@ type clientWatch struct {
 	next     int64
 	answered bool          // the response to the create request has been queued
 	ready    chan struct{} // closed when answered becomes true
+
+	confirmed bool  // that response has created the watch
+	heard     int64 // the revision in the header of the last events
 }
 
 func newClientWatch(s *watchStream, r *pb.WatchCreateRequest) *clientWatch {
 	w := &clientWatch{
-		stream: s, caller: s.caller, span: span{string(r.Key), string(r.RangeEnd)}, next: r.StartRevision,
+		stream: s, caller: s.caller, span: span{string(r.Key), string(r.RangeEnd)}, start: r.StartRevision, next: r.StartRevision,
 		prevKV: r.PrevKv, fragment: r.Fragment, progress: r.ProgressNotify, ready: make(chan struct{}),
 	}
 	for _, f := range r.Filters {
@@ -59,8 +63,7 @@ func (w *clientWatch) created(header *pb.ResponseHeader) {
 		return // the watch fell behind and was reattached
 	}
 	w.answered = true
-	w.stream.accepted.Store(true)
-	w.stream.push(&pb.WatchResponse{Header: header, WatchId: w.id, Created: true})
+	w.stream.confirm(w, header)
 	close(w.ready)
 }
 
@@ -75,13 +78,12 @@ func (w *clientWatch) canceled(resp *pb.WatchResponse) {
 		Header: resp.Header, WatchId: w.id, Canceled: true,
 		CompactRevision: resp.CompactRevision, CancelReason: resp.CancelReason,
 	}
-	w.stream.remove(w)
 	if !w.answered {
 		out.WatchId, out.Created = noWatch, true
 		w.answered = true
 		defer close(w.ready)
 	}
-	w.stream.push(out)
+	w.stream.end(w, out)
 }
 
 // needsNewStream reports whether a member's reason for canceling or rejecting the watch must end the client's stream,
@@ -104,6 +106,8 @@ func (w *clientWatch) needsNewStream(reason string) bool {
 func (w *clientWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) bool {
 	wanted := w.wanted(events)
 	if len(wanted) > 0 && !w.stream.pushEvents(w, &pb.WatchResponse{Header: header, WatchId: w.id, Events: wanted}) {
+		// The watch has missed nothing before these events. Its older position may be compacted.
+		w.next = wanted[0].Kv.ModRevision
 		return false
 	}
 	w.next = max(w.next, events[len(events)-1].Kv.ModRevision+1)

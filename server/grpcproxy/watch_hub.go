@@ -110,11 +110,7 @@ func (h *watchHub) drop(u *watchUpstream) {
 func (h *watchHub) askProgress(c caller) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	u := h.upstreams[c]
-	if u == nil {
-		return
+	if u := h.upstreams[c]; u != nil {
+		u.askProgress()
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.stream.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
 }

@@ -372,37 +372,6 @@ func TestRefusedWatchesLeaveNothing(t *testing.T) {
 	poll.Until(t, "all upstreams to close", func() bool { hub.mu.Lock(); defer hub.mu.Unlock(); return len(hub.upstreams) == 0 })
 }
 
-// A progress response waits for watches created in the meantime, but not for canceled watches, and reports the lowest
-// revision.
-func TestProgressWaitsForAllWatches(t *testing.T) {
-	s := newWatchStream(newHub(t, newHistory()), t.Context())
-	watches := make([]*clientWatch, 4)
-	for i := range watches {
-		watches[i] = newClientWatch(s, &pb.WatchCreateRequest{Key: []byte("k")})
-	}
-	at := func(revision int64) *pb.ResponseHeader { return &pb.ResponseHeader{Revision: revision} }
-	s.add(watches[0], 0)
-	s.add(watches[1], 0)
-	if !s.startProgress() {
-		t.Fatal("there are watchers")
-	}
-	s.add(watches[2], 0)
-	s.progressed(watches[0], at(9))
-	s.progressed(watches[1], at(7))
-	if items, _, _ := s.drain(); len(items) != 0 {
-		t.Errorf("%v, although the progress of one watch is missing", items)
-	}
-	s.add(watches[3], 0)
-	s.remove(watches[3])
-	s.progressed(watches[2], at(8))
-	if items, _, _ := s.drain(); len(items) != 1 || items[0].WatchId != noWatch || items[0].Header.Revision != 7 {
-		t.Errorf("%v", items)
-	}
-	if s.awaitsProgress() {
-		t.Error("still waiting after the answer")
-	}
-}
-
 // While no member is reachable, clients that connect and disconnect leak no watches or requests.
 func TestNoLeftoversWhileNoMemberAnswers(t *testing.T) {
 	h := newHistory()

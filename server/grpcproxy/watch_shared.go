@@ -1,6 +1,8 @@
 package grpcproxy
 
 import (
+	"math"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
@@ -16,6 +18,8 @@ type sharedWatch struct {
 	next      int64
 	clients   map[*clientWatch]struct{}
 	confirmed bool // a member has created the watch
+	live      bool // the member has created the watch on the current stream
+	future    bool // the member hadn't reached the start revision then, and no replacement has been requested
 	header    *pb.ResponseHeader
 }
 
@@ -60,7 +64,7 @@ func (s *sharedWatch) attach(w *clientWatch, newest int64) bool {
 }
 
 func (s *sharedWatch) created(header *pb.ResponseHeader) {
-	s.header = header
+	s.header, s.live, s.future = header, true, s.next > header.GetRevision()
 	if s.next == 0 {
 		s.next = header.GetRevision() + 1
 	}
@@ -74,11 +78,26 @@ func (s *sharedWatch) created(header *pb.ResponseHeader) {
 		}
 		w.created(header)
 	}
+	if len(s.clients) == 0 {
+		s.replaceFuture()
+	}
+}
+
+// replaceFuture is called for a shared watch that was created without clients, at the member's current revision. That
+// watch takes over the clients that wait for later revisions. If there are none, the member has meanwhile reached their
+// start, and the replacement isn't needed.
+func (s *sharedWatch) replaceFuture() {
+	s.absorb(math.MaxInt64)
+	if len(s.clients) == 0 {
+		s.upstream.release(s)
+		return
+	}
+	s.upstream.hub.metrics.watchersCoalescing.Dec() // the first client isn't coalesced
 }
 
 // events delivers events to all clients. A response always contains complete revisions.
 func (s *sharedWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) {
-	s.header = header
+	s.header, s.future = header, false
 	// Don't advance to the header's revision: etcd and earlier releases may still send events up to it.
 	next := events[len(events)-1].Kv.ModRevision + 1
 	s.absorb(next)
@@ -93,13 +112,16 @@ func (s *sharedWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) 
 		}
 	}
 	s.next = max(s.next, next)
-	s.upstream.hub.metrics.eventsCoalescing.Add(float64(max(0, len(s.clients)-1)))
+	s.upstream.hub.metrics.eventsCoalescing.Add(float64(s.coalesced()))
 }
+
+// coalesced returns the number of watches that s spares the member.
+func (s *sharedWatch) coalesced() int { return max(0, len(s.clients)-1) }
 
 // progress records that all events up to the header's revision have been delivered.
 func (s *sharedWatch) progress(header *pb.ResponseHeader) {
-	if !s.confirmed {
-		return
+	if !s.live {
+		return // the member made its report before it created this watch
 	}
 	s.header = header
 	s.absorb(header.GetRevision() + 1)

@@ -11,7 +11,8 @@ import (
 
 // Limits of a client's response queue. When the queue is full, the client's watches are detached from their shared
 // watches. Once the queue has been sent, they are reattached at the same position. A slow client therefore delays no
-// other client, and uses bounded memory.
+// other client, and uses bounded memory. As on a member, each watch adds room for one response, so that a change reaches
+// all watches at once.
 const (
 	streamItemsMax = 1024
 	streamBytesMax = 8 << 20
@@ -36,10 +37,9 @@ type watchStream struct {
 	header  *pb.ResponseHeader // the newest header from a member
 	err     error              // ends the stream
 	closed  bool
-	// unreported contains the watches whose progress is still needed for the response to the client's progress request.
-	// It is nil if no request is pending. lowest is the lowest progress reported so far.
-	unreported map[*clientWatch]struct{}
-	lowest     *pb.ResponseHeader
+	// asked is true while a progress request of the client has no response. round collects the reports for that response.
+	asked bool
+	round *progressRound
 	// withheld holds each watch's progress since its last event, if the client was not notified of it.
 	withheld map[*clientWatch]*pb.ResponseHeader
 }
@@ -62,6 +62,11 @@ func (s *watchStream) wake() {
 func (s *watchStream) push(resp *pb.WatchResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.queue(resp)
+}
+
+// queue is push for a caller that holds mu.
+func (s *watchStream) queue(resp *pb.WatchResponse) {
 	s.items = append(s.items, resp)
 	s.noteHeader(resp.Header)
 	s.wake()
@@ -80,13 +85,29 @@ func (s *watchStream) lastHeader() *pb.ResponseHeader {
 	return s.header
 }
 
+// confirm queues the response to a watch's create request.
+func (s *watchStream) confirm(w *clientWatch, header *pb.ResponseHeader) {
+	s.accepted.Store(true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w.confirmed = true
+	s.round = nil // the progress of the stream must now cover w too
+	s.queue(&pb.WatchResponse{Header: header, WatchId: w.id, Created: true})
+}
+
+// full reports whether the queue has its maximum number of responses. The caller holds mu.
+func (s *watchStream) full() bool { return len(s.items) >= streamItemsMax+len(s.watches) }
+
 // pushEvents queues events, or returns false if the queue is full. An empty queue
 // accepts events of any size.
 func (s *watchStream) pushEvents(w *clientWatch, resp *pb.WatchResponse) bool {
 	size := proto.Size(resp)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.items) >= streamItemsMax || s.bytes > 0 && s.bytes+size > streamBytesMax {
+	if s.watches[w.id] != w {
+		return true // the client has canceled the watch, and may have given its ID to another
+	}
+	if s.full() || s.bytes > 0 && s.bytes+size > streamBytesMax {
 		return false
 	}
 	if w.fragment && size > fragmentBytes {
@@ -95,6 +116,7 @@ func (s *watchStream) pushEvents(w *clientWatch, resp *pb.WatchResponse) bool {
 		s.items = append(s.items, resp)
 	}
 	s.bytes += size
+	w.heard, s.round = resp.Header.GetRevision(), nil
 	delete(s.withheld, w)
 	s.noteHeader(resp.Header)
 	s.wake()
@@ -143,9 +165,6 @@ func (s *watchStream) add(w *clientWatch, chosen int64) bool {
 	}
 	w.id = chosen
 	s.watches[chosen] = w
-	if s.unreported != nil {
-		s.unreported[w] = struct{}{} // the pending progress response must also cover this watch
-	}
 	return true
 }
 
@@ -161,14 +180,19 @@ func (s *watchStream) has(w *clientWatch) bool {
 	return !s.closed && s.watches[w.id] == w
 }
 
-// remove unregisters a watch. A pending progress request no longer waits for it.
-func (s *watchStream) remove(w *clientWatch) {
+// end unregisters a watch and queues its last response, unless the watch has already ended. A pending progress request
+// then no longer waits for the watch. The progress must follow the last response, or the client would take it for the
+// progress of this watch too.
+func (s *watchStream) end(w *clientWatch, last *pb.WatchResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.watches[w.id] == w {
-		delete(s.watches, w.id)
+	if s.watches[w.id] != w {
+		return
 	}
+	delete(s.watches, w.id)
 	delete(s.withheld, w)
+	s.queue(last)
+	s.asked = s.asked && len(s.watches) > 0
 	s.reported(w)
 }
 
@@ -185,69 +209,9 @@ func (s *watchStream) fallBehind(w *clientWatch) {
 func (s *watchStream) fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for w, header := range s.withheld {
-		s.items = append(s.items, &pb.WatchResponse{Header: header, WatchId: w.id})
-	}
-	clear(s.withheld)
+	s.queueWithheld()
 	s.err = err
 	s.wake()
-}
-
-// startProgress starts collecting the progress of all watches. It returns false if there are none.
-func (s *watchStream) startProgress() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.watches) == 0 {
-		return false
-	}
-	s.unreported, s.lowest = map[*clientWatch]struct{}{}, nil
-	for _, w := range s.watches {
-		s.unreported[w] = struct{}{}
-	}
-	return true
-}
-
-func (s *watchStream) awaitsProgress() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.unreported != nil
-}
-
-// progressed records that the client has all events of a watch up to a revision.
-func (s *watchStream) progressed(w *clientWatch, header *pb.ResponseHeader) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.noteHeader(header)
-	if w.progress && len(s.items) < streamItemsMax {
-		s.items = append(s.items, &pb.WatchResponse{Header: header, WatchId: w.id})
-		delete(s.withheld, w)
-		s.wake()
-	} else if s.watches[w.id] == w && header.GetRevision()+1 == w.next { // never move the client's position back
-		s.withheld[w] = header
-	}
-	if _, ok := s.unreported[w]; !ok {
-		return
-	}
-	if s.lowest == nil || header.GetRevision() < s.lowest.GetRevision() {
-		s.lowest = header
-	}
-	s.reported(w)
-}
-
-// reported removes a watch from unreported, and queues the progress response if it was the last. The caller holds mu.
-func (s *watchStream) reported(w *clientWatch) {
-	if s.unreported == nil {
-		return
-	}
-	delete(s.unreported, w)
-	if len(s.unreported) > 0 {
-		return
-	}
-	s.unreported = nil
-	if s.lowest != nil {
-		s.items = append(s.items, &pb.WatchResponse{Header: s.lowest, WatchId: noWatch})
-		s.wake()
-	}
 }
 
 // close ends all watches.

@@ -1,7 +1,6 @@
 package grpcproxy
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -181,9 +180,7 @@ func TestCompactedWatchIsCancelled(t *testing.T) {
 // rawStream opens a watch stream without the client library, which would hide some responses.
 func rawStream(t *testing.T, c *clientv3.Client) pb.Watch_WatchClient {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	t.Cleanup(cancel)
-	return must(pb.NewWatchClient(c.ActiveConnection()).Watch(ctx))(t)
+	return must(pb.NewWatchClient(c.ActiveConnection()).Watch(testContext(t)))(t)
 }
 
 func create(t *testing.T, s pb.Watch_WatchClient, r *pb.WatchCreateRequest) *pb.WatchResponse {
@@ -297,6 +294,26 @@ func TestProgress(t *testing.T) {
 		revision := must(direct.Put(ctx, "a", ""))(t).Header.Revision
 		if got := ask(); got < revision {
 			t.Errorf("round %d: %d, and %d is acknowledged", i, got, revision)
+		}
+	}
+}
+
+// A watch of a future revision gets no progress, and doesn't keep other watches from theirs: neither on its own stream,
+// nor on another stream, which the proxy serves over the same stream to the member.
+func TestFutureWatchBlocksNoProgress(t *testing.T) {
+	_, through, direct := startBehindProxy(t)
+	for name, c := range map[string]*clientv3.Client{"through": through, "direct": direct} {
+		mixed, other := rawStream(t, c), rawStream(t, c)
+		create(t, mixed, &pb.WatchCreateRequest{Key: []byte(name), StartRevision: 1000, WatchId: 1})
+		create(t, mixed, &pb.WatchCreateRequest{Key: []byte("b"), WatchId: 2})
+		create(t, other, &pb.WatchCreateRequest{Key: []byte("c")})
+		for id, s := range map[int64]pb.Watch_WatchClient{2: mixed, noWatch: other} {
+			if err := s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}); err != nil {
+				t.Fatal(err)
+			}
+			if r := must(s.Recv())(t); r.WatchId != id || r.Header.Revision != 1 || r.Canceled {
+				t.Errorf("%s: %v, want revision 1 for the ID %d", name, r, id)
+			}
 		}
 	}
 }

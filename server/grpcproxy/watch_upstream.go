@@ -27,9 +27,12 @@ type watchUpstream struct {
 	lastID  int64
 	watches map[int64]*sharedWatch // by the watch ID that the proxy chose
 	bySpan  map[span][]*sharedWatch
-	// creating lists the shared watches that the member has not yet confirmed on this stream. They are in request
-	// order, which is also the order of the responses.
+	// creating lists the shared watches whose create requests on this stream have no known response, in request order.
 	creating []*sharedWatch
+	// refusals are responses to some of those requests, in order of arrival; see responded.
+	refusals []*pb.WatchResponse
+	// progressDue is true if a progress request is to be repeated once creating is empty.
+	progressDue bool
 }
 
 func (u *watchUpstream) open(ctx context.Context) (grpc.BidiStreamingClient[pb.WatchRequest, pb.WatchResponse], error) {
@@ -61,13 +64,47 @@ func (u *watchUpstream) attach(w *clientWatch, newest int64) {
 			}
 		}
 	}
-	u.lastID++
-	shared := &sharedWatch{upstream: u, id: u.lastID, span: w.span, next: w.next, clients: map[*clientWatch]struct{}{w: {}}}
-	w.shared = shared
-	u.watches[shared.id] = shared
-	u.bySpan[w.span] = append(u.bySpan[w.span], shared)
-	u.create(shared)
+	w.shared = u.add(w.span, w.next)
+	w.shared.clients[w] = struct{}{}
 }
+
+// add starts a shared watch without clients. The caller holds mu.
+func (u *watchUpstream) add(keys span, next int64) *sharedWatch {
+	u.lastID++
+	shared := &sharedWatch{upstream: u, id: u.lastID, span: keys, next: next, clients: map[*clientWatch]struct{}{}}
+	u.watches[shared.id] = shared
+	u.bySpan[keys] = append(u.bySpan[keys], shared)
+	u.create(shared)
+	return shared
+}
+
+// askProgress asks the member for the progress of the whole stream. A member reports none while a watch starts at a
+// future revision, and the stream carries the watches of many clients. Each such watch is therefore first replaced with
+// a watch from the current revision. The old watch stays until then, so that a refusal costs its clients nothing.
+func (u *watchUpstream) askProgress() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	var future []*sharedWatch
+	for _, shared := range u.watches {
+		if shared.future {
+			future = append(future, shared)
+		}
+	}
+	slices.SortFunc(future, byID)
+	for _, shared := range future {
+		shared.future = false
+		u.add(shared.span, 0)
+	}
+	u.progressDue = u.progressDue || len(future) > 0
+	u.sendProgressRequest()
+}
+
+// sendProgressRequest queues a progress request. The caller holds mu.
+func (u *watchUpstream) sendProgressRequest() {
+	u.stream.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
+}
+
+func byID(a, b *sharedWatch) int { return cmp.Compare(a.id, b.id) }
 
 // create sends the create request for a shared watch. While no stream is open it does nothing, because resume recreates
 // all watches. The caller holds mu.
@@ -121,11 +158,12 @@ func (u *watchUpstream) forget(shared *sharedWatch) {
 
 // resume returns the requests that recreate all shared watches on a new stream, each at its next revision.
 func (u *watchUpstream) resume() (requests []*pb.WatchRequest) {
-	u.creating = nil
+	u.creating, u.refusals = nil, nil
 	for _, shared := range u.watches {
+		shared.live, shared.future = false, false
 		u.creating = append(u.creating, shared)
 	}
-	slices.SortFunc(u.creating, func(a, b *sharedWatch) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(u.creating, byID)
 	for _, shared := range u.creating {
 		requests = append(requests, shared.request())
 	}
@@ -137,7 +175,7 @@ func (u *watchUpstream) resume() (requests []*pb.WatchRequest) {
 func (u *watchUpstream) receive(resp *pb.WatchResponse) {
 	u.mu.Lock()
 	u.handle(resp)
-	over := resp.Canceled && len(u.watches) == 0
+	over := (resp.Created || resp.Canceled) && len(u.watches) == 0
 	u.mu.Unlock()
 	if over {
 		u.hub.prune(u)
@@ -148,31 +186,59 @@ func (u *watchUpstream) receive(resp *pb.WatchResponse) {
 func (u *watchUpstream) handle(resp *pb.WatchResponse) {
 	switch {
 	case resp.Created:
-		if len(u.creating) == 0 {
-			return
-		}
-		shared := u.creating[0]
-		u.creating = u.creating[1:]
-		if u.watches[shared.id] != shared {
-			return // all its clients have detached, and a cancel request has been sent
-		}
-		if resp.Canceled {
-			u.end(shared, resp)
-			return
-		}
-		shared.created(resp.Header)
+		u.responded(resp)
 	case resp.WatchId == noWatch: // progress of the whole stream, or a rejection that concerns no current watch
 		if len(resp.Events) == 0 && !resp.Canceled {
 			for _, shared := range u.watches {
-				// The progress includes only created watches, and watches are created in the order of their IDs.
-				if len(u.creating) == 0 || shared.id < u.creating[0].id {
-					shared.progress(resp.Header)
-				}
+				shared.progress(resp.Header)
 			}
 		}
 	default:
 		u.deliver(resp)
 	}
+}
+
+// responded handles the response to a create request. A confirmation names its watch, but a refusal doesn't, and members
+// up to release 0.9 let a refusal overtake confirmations. A refusal is therefore assigned only once no other watch can
+// be meant: when a later request is confirmed, or when there are as many refusals as requests. The caller holds mu.
+func (u *watchUpstream) responded(resp *pb.WatchResponse) {
+	if resp.Canceled {
+		u.refusals = append(u.refusals, resp)
+	} else if i := slices.IndexFunc(u.creating, func(s *sharedWatch) bool { return s.id == resp.WatchId }); i >= 0 {
+		u.confirm(i, resp.Header)
+	}
+	if len(u.refusals) >= len(u.creating) {
+		u.refuseFirst(len(u.creating))
+		u.refusals = nil
+	}
+	if u.progressDue && len(u.creating) == 0 {
+		u.progressDue = false
+		u.sendProgressRequest()
+	}
+}
+
+// confirm handles the confirmation of creating[i]. The caller holds mu.
+func (u *watchUpstream) confirm(i int, header *pb.ResponseHeader) {
+	shared := u.creating[i]
+	u.refuseFirst(min(i, len(u.refusals)))
+	if u.creating[0] == shared {
+		u.creating = u.creating[1:]
+	} else { // the refusals of earlier requests are still to come
+		u.creating = slices.DeleteFunc(u.creating, func(s *sharedWatch) bool { return s == shared })
+	}
+	if u.watches[shared.id] == shared { // otherwise all its clients have detached, and a cancel request has been sent
+		shared.created(header)
+	}
+}
+
+// refuseFirst assigns the first n refusals to the first n requests. The caller holds mu.
+func (u *watchUpstream) refuseFirst(n int) {
+	for i, shared := range u.creating[:n] {
+		if u.watches[shared.id] == shared {
+			u.end(shared, u.refusals[i])
+		}
+	}
+	u.creating, u.refusals = u.creating[n:], u.refusals[n:]
 }
 
 func (u *watchUpstream) deliver(resp *pb.WatchResponse) {
@@ -192,7 +258,7 @@ func (u *watchUpstream) deliver(resp *pb.WatchResponse) {
 // clients that need only later revisions are reattached instead. The caller holds mu.
 func (u *watchUpstream) end(shared *sharedWatch, resp *pb.WatchResponse) {
 	u.forget(shared)
-	u.hub.metrics.watchersCoalescing.Sub(float64(len(shared.clients) - 1))
+	u.hub.metrics.watchersCoalescing.Sub(float64(shared.coalesced()))
 	for w := range shared.clients {
 		w.shared = nil
 		if resp.CompactRevision > shared.next && w.next >= resp.CompactRevision && w.answered {
@@ -211,7 +277,7 @@ func (u *watchUpstream) failed(err error) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, shared := range u.watches {
-		u.hub.metrics.watchersCoalescing.Sub(float64(len(shared.clients) - 1))
+		u.hub.metrics.watchersCoalescing.Sub(float64(shared.coalesced()))
 		for w := range shared.clients {
 			w.shared = nil
 			w.stream.fail(err)

@@ -17,13 +17,15 @@ const grpcProxyHelp = `Reduce the load that many clients put on a cluster. The p
 the same keys, sends lease keep-alives over one stream, and caches serializable
 reads. Requests go to the healthy members in round-robin order, or to all members if
 none is healthy. Watches and keep-alives move away from an unhealthy member. With
---namespace, the proxy adds a prefix to every key, and clients see only the keys
-under that prefix.
+--namespace, the proxy adds a prefix to every key, and removes it from responses.
+That is no access control: leases, snapshots and administration still reach the whole
+cluster.
 
-A serializable read through the proxy sees all writes made through the proxy; writes
-that bypass the proxy may be missing for a few seconds. With authentication enabled,
-the proxy forwards each client's token, serves nothing from its cache, and coalesces
-only the watches of clients with the same token.
+A serializable read can miss a recent write, even the client's own. With
+--experimental-serializable-ordering, it sees every put, deletion and transaction that
+this proxy has acknowledged. With authentication enabled, the proxy forwards each
+client's token, serves nothing from its cache, and coalesces only the watches of clients
+with the same token.
 
 A member list request returns --advertise-client-url, so that clients stay with the
 proxy. With --resolver-prefix, it returns all proxies registered under that prefix.
@@ -37,7 +39,7 @@ const grpcProxyExample = `  # a proxy for three members, and a client of it
     --listen-addr 127.0.0.1:23790 --advertise-client-url 127.0.0.1:23790
   holdfast watch greeting --endpoints 127.0.0.1:23790
 
-  # an application that sees only the keys under app/
+  # an application whose keys are stored under app/
   holdfast grpc-proxy start --endpoints 10.0.0.1:2379 --namespace app/ --listen-addr 127.0.0.1:23791
 
   # the first of two proxies that list each other: clients learn both addresses
@@ -122,7 +124,7 @@ func (f *grpcProxyFlags) bindWork(cmd *cobra.Command) {
 	flags.StringVar(&c.ResolverPrefix, "resolver-prefix", "", "key prefix under which proxies register to find each other")
 	flags.IntVar(&c.ResolverTTL, "resolver-ttl", 0, "TTL of a proxy's registration, in seconds")
 	flags.BoolVar(&c.Ordering, "experimental-serializable-ordering", false, "never serve a serializable read at an older revision than the proxy has seen")
-	flags.StringVar(&c.LeasingPrefix, "experimental-leasing-prefix", "", "serve linearizable reads of keys that the proxy has leased from its cache; ownership is recorded under this prefix")
+	flags.StringVar(&c.LeasingPrefix, "experimental-leasing-prefix", "", "ignored with a warning, because etcd's key leasing repeats writes and serves stale reads")
 	flags.BoolVar(&c.LogCalls, "experimental-enable-grpc-logging", false, "log each call with its client, duration and result")
 	flags.BoolVar(&c.EnablePprof, "enable-pprof", false, "serve Go's profiles under /debug/pprof/ on --listen-addr")
 	flags.BoolVar(&f.debug, "debug", false, "also log the details that are needed only to diagnose a problem")

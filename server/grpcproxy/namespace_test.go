@@ -5,86 +5,21 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/testing/protocmp"
 )
 
-// echo keeps the last request.
+// echo keeps the last transaction.
 type echo struct {
 	keys
 	asked proto.Message
 }
 
-func (e *echo) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	e.asked = proto.Clone(r)
-	return &pb.RangeResponse{}, nil
-}
-
-func (e *echo) Put(_ context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	e.asked = proto.Clone(r)
-	return &pb.PutResponse{}, nil
-}
-
-func (e *echo) DeleteRange(_ context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-	e.asked = proto.Clone(r)
-	return &pb.DeleteRangeResponse{}, nil
-}
-
 func (e *echo) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	e.asked = proto.Clone(r)
 	return &pb.TxnResponse{}, nil
-}
-
-// setNonZero sets a field of a message to a value that isn't zero.
-func setNonZero(m proto.Message, field protoreflect.FieldDescriptor) {
-	var v any
-	switch field.Kind() {
-	case protoreflect.BytesKind:
-		v = []byte("x")
-	case protoreflect.BoolKind:
-		v = true
-	case protoreflect.EnumKind:
-		v = protoreflect.EnumNumber(2)
-	default:
-		v = int64(7)
-	}
-	m.ProtoReflect().Set(field, protoreflect.ValueOf(v))
-}
-
-// Each field of a request survives the conversion to an operation of the client library and back.
-func TestOpsLoseNothing(t *testing.T) {
-	e := &echo{}
-	kv := clientv3.NewKVFromKVClient(keysClient{e}, nil)
-	for _, c := range []struct {
-		request func() proto.Message
-		op      func(proto.Message) clientv3.Op
-	}{
-		{func() proto.Message { return &pb.RangeRequest{Key: []byte("k")} }, func(m proto.Message) clientv3.Op { return rangeOp(m.(*pb.RangeRequest)) }},
-		{func() proto.Message { return &pb.PutRequest{Key: []byte("k")} }, func(m proto.Message) clientv3.Op { return putOp(m.(*pb.PutRequest)) }},
-		{func() proto.Message { return &pb.DeleteRangeRequest{Key: []byte("k")} }, func(m proto.Message) clientv3.Op { return deleteOp(m.(*pb.DeleteRangeRequest)) }},
-	} {
-		fields := c.request().ProtoReflect().Descriptor().Fields()
-		for i := range fields.Len() {
-			request := c.request()
-			if field := fields.Get(i); field.Name() != "key" {
-				setNonZero(request, field)
-				if field.Name() == "sort_target" { // meaningful only together with a sort order
-					request.(*pb.RangeRequest).SortOrder = pb.RangeRequest_DESCEND
-				}
-			}
-			if _, err := kv.Do(t.Context(), c.op(request)); err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(request, e.asked, protocmp.Transform()); diff != "" {
-				t.Errorf("%s: %s", fields.Get(i).FullName(), diff)
-			}
-		}
-	}
 }
 
 func nestedTxn() *pb.TxnRequest {
@@ -103,24 +38,6 @@ func nestedTxn() *pb.TxnRequest {
 		Compare: []*pb.Compare{{Key: []byte("c1"), RangeEnd: []byte("c9"), Target: pb.Compare_VALUE, TargetUnion: &pb.Compare_Value{Value: []byte("v")}}},
 		Success: append(op("s"), &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: inner}}),
 		Failure: op("f"),
-	}
-}
-
-func TestTxnOp(t *testing.T) {
-	e := &echo{}
-	kv := clientv3.NewKVFromKVClient(keysClient{e}, nil)
-	op, err := txnOp(nestedTxn())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := kv.Do(t.Context(), op); err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(nestedTxn(), e.asked, protocmp.Transform()); diff != "" {
-		t.Error(diff)
-	}
-	if _, err := txnOp(&pb.TxnRequest{Success: []*pb.RequestOp{{}}}); err == nil {
-		t.Error("an operation that is none has become one")
 	}
 }
 
