@@ -30,7 +30,7 @@ func Confirm(cmd *cobra.Command, terminal io.ReadCloser, question string) bool {
 // OpenTerminal returns the user's keyboard, or nil if the command runs unattended. Some CI services give their jobs a
 // terminal at which nobody responds; they set $CI. piped means that standard input has the command's data.
 func OpenTerminal(cmd *cobra.Command, piped bool) io.ReadCloser {
-	if ci := os.Getenv("CI"); ci != "" && ci != "false" || !isTerminal(cmd.ErrOrStderr()) || !piped && !isTerminal(cmd.InOrStdin()) {
+	if ci := os.Getenv("CI"); ci != "" && ci != "false" || !IsTerminal(cmd.ErrOrStderr()) || !piped && !IsTerminal(cmd.InOrStdin()) {
 		return nil
 	}
 	if !piped {
@@ -47,8 +47,8 @@ func OpenTerminal(cmd *cobra.Command, piped bool) io.ReadCloser {
 	return terminal
 }
 
-// isTerminal differs from cli.IsTerminal, which also accepts /dev/null.
-func isTerminal(stream any) bool {
+// IsTerminal reports whether a stream is a terminal. cli.IsTerminal also accepts /dev/null.
+func IsTerminal(stream any) bool {
 	file, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
 }

@@ -58,7 +58,7 @@ stopped, a running COMMAND and its descendants get SIGTERM, and SIGKILL 10s late
 	}
 	f.Bind(cmd)
 	cmd.Flags().BoolVar(&f.prefix, "prefix", false, "watch all keys that begin with KEY")
-	cmd.Flags().Int64Var(&f.revision, "revision", 0, "start at this revision (0: only new changes)")
+	cmd.Flags().Int64Var(&f.revision, "revision", 0, "start at this revision (0: after the member's current revision)")
 	cmd.Flags().BoolVar(&f.initial, "initial", false, "first print each current key as a PUT; no later change is missed")
 	cmd.Flags().BoolVar(&f.retry, "retry", false, "repeat a failed COMMAND until it succeeds, after pauses that double from 1s to 30s")
 	return cmd
@@ -75,7 +75,8 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 	if !f.prefix && strings.HasSuffix(args[0], "/") {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: watching only the key %s: for the keys below, pass --prefix\n", keyspace.Text(args[0]))
 	}
-	if advice := guard.WildcardAdvice(args[0], "watch --prefix %s"); advice != "" {
+	advice := guard.WildcardAdvice(args[0], "watch --prefix %s")
+	if advice != "" && guard.IsTerminal(cmd.ErrOrStderr()) { // a script may mean the key as it is
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", advice)
 	}
 	scope := keyspace.Scope{Key: args[0], Prefix: f.prefix}

@@ -31,7 +31,7 @@ type Cursor struct {
 	Client  *clientv3.Client
 	Timeout time.Duration // of a read
 	Scope   Scope
-	Next    int64 // the first revision to deliver; 0 for only new changes
+	Next    int64 // the first revision to deliver; 0 for those after the member's revision
 
 	seen atomic.Pointer[observation] // nil before the first response
 }
