@@ -32,12 +32,18 @@ type modelMember struct {
 	history   *history
 	lag       int64 // revisions that the member hasn't applied
 	compacted int64
-	// old is true for release 0.9, whose refusals overtake other responses, and which ignores a progress request while
-	// a watch starts at a future revision.
-	old      bool
-	watches  map[int64]*modelWatch
-	inFlight []*pb.WatchResponse
+	kind      int
+	watches   map[int64]*modelWatch
+	inFlight  []*pb.WatchResponse
 }
+
+// Kinds of member. The last two ignore a progress request while a watch starts at a future revision.
+const (
+	currentMember = iota
+	oldMember     // release 0.9, whose refusals overtake all other responses
+	etcdMember    // responses to create requests overtake events and progress
+	memberKinds
+)
 
 // modelWatch is a watch at the member or at a client. next is the first revision that hasn't been reported.
 type modelWatch struct {
@@ -64,8 +70,11 @@ func (m *modelMember) create(c *pb.WatchCreateRequest) {
 	} else {
 		m.watches[c.WatchId] = &modelWatch{key: string(c.Key), start: c.StartRevision, next: cmp.Or(c.StartRevision, m.revision()+1)}
 	}
-	if r.Canceled && m.old {
+	if r.Canceled && m.kind == oldMember {
 		at = 0
+	}
+	for m.kind == etcdMember && at > 0 && !m.inFlight[at-1].Created {
+		at--
 	}
 	m.inFlight = slices.Insert(m.inFlight, at, r)
 }
@@ -85,7 +94,7 @@ func (m *modelMember) progress() {
 	case slices.ContainsFunc(all, m.behind):
 	case !slices.ContainsFunc(all, m.future):
 		m.inFlight = append(m.inFlight, m.response(noWatch))
-	case !m.old:
+	case m.kind == currentMember:
 		for _, id := range m.ids() {
 			m.advance(id, 0, true)
 		}
@@ -222,7 +231,7 @@ func (c *checkingClient) read() {
 
 func newWatchWorld(t *testing.T, seed uint64) *watchWorld {
 	w := &watchWorld{t: t, rng: rand.New(rand.NewPCG(seed, 1)), history: newHistory()}
-	w.member = &modelMember{history: w.history, old: seed%2 == 0, watches: map[int64]*modelWatch{}}
+	w.member = &modelMember{history: w.history, kind: int(seed % memberKinds), watches: map[int64]*modelWatch{}}
 	hub := newHub(t, w.history)
 	w.upstream = &watchUpstream{hub: hub, watches: map[int64]*sharedWatch{}, bySpan: map[span][]*sharedWatch{}}
 	w.upstream.stream.up = true
@@ -385,7 +394,7 @@ func (w *watchWorld) checkEnd() {
 // TestWatchGuarantees: watches start at drawn revisions, among refusals, compactions, progress requests, slow clients
 // and moves to lagging members. Each watch gets every event once and in order, and only true progress.
 func TestWatchGuarantees(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range uint64(600) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newWatchWorld(t, seed)
 			for range 1000 {

@@ -21,6 +21,9 @@ type sharedWatch struct {
 	live      bool // the member has created the watch on the current stream
 	future    bool // the member hadn't reached the start revision then, and no replacement has been requested
 	header    *pb.ResponseHeader
+	// after is the number of progress requests that precede the create request on the current stream, and createdAt the
+	// revision of its confirmation.
+	after, createdAt int64
 }
 
 // request returns the create request, with previous values and progress notifications enabled in case any client needs
@@ -64,9 +67,10 @@ func (s *sharedWatch) attach(w *clientWatch, newest int64) bool {
 }
 
 func (s *sharedWatch) created(header *pb.ResponseHeader) {
-	s.header, s.live, s.future = header, true, s.next > header.GetRevision()
+	s.header, s.createdAt = header, header.GetRevision()
+	s.live, s.future = true, s.next > s.createdAt
 	if s.next == 0 {
-		s.next = header.GetRevision() + 1
+		s.next = s.createdAt + 1
 	}
 	if s.confirmed {
 		return // the watch was recreated on a new stream
@@ -120,9 +124,6 @@ func (s *sharedWatch) coalesced() int { return max(0, len(s.clients)-1) }
 
 // progress records that all events up to the header's revision have been delivered.
 func (s *sharedWatch) progress(header *pb.ResponseHeader) {
-	if !s.live {
-		return // the member made its report before it created this watch
-	}
 	s.header = header
 	s.absorb(header.GetRevision() + 1)
 	s.next = max(s.next, header.GetRevision()+1)

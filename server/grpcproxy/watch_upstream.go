@@ -31,6 +31,8 @@ type watchUpstream struct {
 	creating []*sharedWatch
 	// refusals are responses to some of those requests, in order of arrival; see responded.
 	refusals []*pb.WatchResponse
+	// requests counts the progress requests on this stream. The first settled of them can have no further response.
+	requests, settled int64
 	// progressDue is true if a progress request is to be repeated once creating is empty.
 	progressDue bool
 }
@@ -78,32 +80,6 @@ func (u *watchUpstream) add(keys span, next int64) *sharedWatch {
 	return shared
 }
 
-// askProgress asks the member for the progress of the whole stream. A member reports none while a watch starts at a
-// future revision, and the stream carries the watches of many clients. Each such watch is therefore first replaced with
-// a watch from the current revision. The old watch stays until then, so that a refusal costs its clients nothing.
-func (u *watchUpstream) askProgress() {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	var future []*sharedWatch
-	for _, shared := range u.watches {
-		if shared.future {
-			future = append(future, shared)
-		}
-	}
-	slices.SortFunc(future, byID)
-	for _, shared := range future {
-		shared.future = false
-		u.add(shared.span, 0)
-	}
-	u.progressDue = u.progressDue || len(future) > 0
-	u.sendProgressRequest()
-}
-
-// sendProgressRequest queues a progress request. The caller holds mu.
-func (u *watchUpstream) sendProgressRequest() {
-	u.stream.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
-}
-
 func byID(a, b *sharedWatch) int { return cmp.Compare(a.id, b.id) }
 
 // create sends the create request for a shared watch. While no stream is open it does nothing, because resume recreates
@@ -112,6 +88,7 @@ func (u *watchUpstream) create(shared *sharedWatch) {
 	if !u.stream.up {
 		return
 	}
+	shared.after = u.requests
 	u.creating = append(u.creating, shared)
 	u.stream.send(shared.request())
 }
@@ -159,8 +136,9 @@ func (u *watchUpstream) forget(shared *sharedWatch) {
 // resume returns the requests that recreate all shared watches on a new stream, each at its next revision.
 func (u *watchUpstream) resume() (requests []*pb.WatchRequest) {
 	u.creating, u.refusals = nil, nil
+	u.requests, u.settled = 0, 0
 	for _, shared := range u.watches {
-		shared.live, shared.future = false, false
+		shared.live, shared.future, shared.after = false, false, 0
 		u.creating = append(u.creating, shared)
 	}
 	slices.SortFunc(u.creating, byID)
@@ -189,9 +167,7 @@ func (u *watchUpstream) handle(resp *pb.WatchResponse) {
 		u.responded(resp)
 	case resp.WatchId == noWatch: // progress of the whole stream, or a rejection that concerns no current watch
 		if len(resp.Events) == 0 && !resp.Canceled {
-			for _, shared := range u.watches {
-				shared.progress(resp.Header)
-			}
+			u.progressed(resp.Header)
 		}
 	default:
 		u.deliver(resp)
@@ -220,6 +196,7 @@ func (u *watchUpstream) responded(resp *pb.WatchResponse) {
 // confirm handles the confirmation of creating[i]. The caller holds mu.
 func (u *watchUpstream) confirm(i int, header *pb.ResponseHeader) {
 	shared := u.creating[i]
+	u.settled = max(u.settled, shared.after-overtakenMax)
 	u.refuseFirst(min(i, len(u.refusals)))
 	if u.creating[0] == shared {
 		u.creating = u.creating[1:]
@@ -250,6 +227,7 @@ func (u *watchUpstream) deliver(resp *pb.WatchResponse) {
 	case len(resp.Events) == 0:
 		shared.progress(resp.Header)
 	default:
+		u.settled = max(u.settled, shared.after) // events overtake no progress response
 		shared.events(resp.Header, resp.Events)
 	}
 }
