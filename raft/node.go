@@ -83,6 +83,7 @@ func New(cfg Config, disk DiskState) (*Node, error) {
 	n := &Node{cfg: cfg, term: disk.HardState.Term, vote: disk.HardState.Vote, ids: cfg.Rand}
 	if cfg.Nonce != 0 {
 		n.ids = rand.NewPCG(cfg.Nonce, uint64(cfg.Incarnation))
+		n.reads.seq = firstReadSeq(cfg.Nonce)
 		n.life = Life{Boot: cfg.Boot, Nonce: cfg.Nonce, Term: disk.HardState.Term, Last: disk.Last}
 	}
 	n.peerMarks.load(disk.Peers, cfg.ID)

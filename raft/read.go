@@ -25,6 +25,10 @@ type reads struct {
 	forwarded []forwardedRead // sent to the leader and awaiting a response
 }
 
+// firstReadSeq returns the sequence number after which a process numbers its reads. A rolled-back disk repeats boot
+// numbers, so the upper half comes from the nonce. Otherwise a delayed response to another process could confirm a read.
+func firstReadSeq(nonce uint64) uint64 { return nonce >> 33 << 32 }
+
 type forwardedRead struct {
 	id    ReadID
 	ticks int

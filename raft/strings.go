@@ -38,7 +38,8 @@ func name(names []string, i int, what string) string {
 
 // String formats the ID as, for example, 1.b2#7: the seventh ReadIndex request of member 1 since its second
 // start.
-func (r ReadID) String() string { return fmt.Sprintf("%s.b%d#%d", r.Node, r.Boot, r.Seq) }
+// String omits the upper half of Seq, which is random.
+func (r ReadID) String() string { return fmt.Sprintf("%s.b%d#%d", r.Node, r.Boot, uint32(r.Seq)) }
 
 // String prints the message for traces:
 // n1@2 → n2 AppendEntries prev=3@1 [4@2] commit=3

@@ -236,6 +236,9 @@ type Output struct {
 	// snapshot has replaced all corrupt data.
 	Damage []Damage
 	Healed Healed
+	// SetAside lists the new paths of snapshots that were moved out of the snapshot directory, because they belong to
+	// another history than the WAL.
+	SetAside []string
 	// PolicyError describes the first invalid decision of the batching policy (Config.BatchPolicy). The decision was
 	// ignored.
 	PolicyError error

@@ -26,7 +26,12 @@ type Apply struct {
 	// origin holds the member ID, incarnation and boot number that appear in the ID of every request submitted to
 	// this process.
 	origin state.RequestID
-	now    uint64 // ticks since the start, on this actor's clock (see fromCore)
+	// renumbering is true between an overtakenEvent and the core's renumberedEvent.
+	renumbering bool
+	// restoredBelow is the first sequence number that was registered after the last installation of a snapshot.
+	restoredBelow uint64
+
+	now uint64 // ticks since the start, on this actor's clock (see fromCore)
 	// readUntil is the tick until which the last serializable read counts as recent. Until then, this actor sets
 	// AppliedEvent.Watched.
 	readUntil uint64
@@ -90,6 +95,8 @@ func (a *Apply) Step(ev Event, out *Output) {
 		}
 	case refusedEvent:
 		a.refused(ev, out)
+	case renumberedEvent:
+		a.renumbered(ev.Origin, out)
 	case resendEvent:
 		a.resend(ev, out)
 	case readyEvent:
@@ -145,6 +152,7 @@ func (a *Apply) Flush(out *Output) {
 		return
 	}
 	a.resignLeases()
+	a.checkOvertaken(out)
 	a.serveReady(out)
 	a.expireLeases(out)
 	a.hub.Publish(a.emit)
@@ -288,7 +296,8 @@ func splitURLs(address string) []string {
 	return strings.Split(address, ",")
 }
 
-// awaited reports whether a request was submitted to this member since its last start.
+// awaited reports whether a request may have been submitted to this process. Another process can have the same boot
+// number, but its sequence numbers match no pending request.
 func (a *Apply) awaited(id state.RequestID) bool { return sameProcess(id, a.origin) }
 
 func sameProcess(a, b state.RequestID) bool {
@@ -312,6 +321,11 @@ func (a *Apply) reply(id state.RequestID, r *state.Result) {
 	}
 	if r.Err == state.ErrDuplicate {
 		return // the command is in the log twice; the client got its reply from the first occurrence
+	}
+	if r.Err == state.ErrAmbiguous {
+		if _, overtaken := a.overtakenBy(); overtaken {
+			return // the request stays pending, and gets a new ID
+		}
 	}
 	cost, _ := a.state.Cost()
 	a.cost.Own += cost
@@ -465,6 +479,7 @@ func (a *Apply) restore(ev restoreEvent, out *Output) {
 		return
 	}
 	a.state, a.config, a.hashes = s, meta.Config, nil
+	a.restoredBelow = a.pending.high
 	a.beginInterval()
 	a.stamps, a.slicedAt, a.discarded = meta.Stamps, a.snapshotAt, false
 	a.hub.Reset(s.Store())

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -41,7 +42,7 @@ func Check(fs vfs.FS, dir, logDir string) (*Checkup, error) {
 	defer log.Close()
 	found, unreadable := salvage(fs, dir, log)
 	c := &Checkup{Log: log.Report, Salvaged: *found}
-	if c.Snapshots, err = CheckSnapshots(fs, dir, found.Cluster, found.snapshots...); err != nil {
+	if c.Snapshots, err = checkSnapshots(fs, dir, found.Cluster, fork.Of(log), found.snapshots); err != nil {
 		return nil, err
 	}
 	c.Start = startError(log, c.Snapshots)
@@ -70,7 +71,11 @@ func (s *Salvaged) View() *state.View {
 // has a result in the known list is not read again. A snapshot that a running member deletes during the check is
 // omitted.
 func CheckSnapshots(fs vfs.FS, dir string, cluster uint64, known ...CheckedSnapshot) ([]CheckedSnapshot, error) {
-	fs = orOS(fs)
+	return checkSnapshots(orOS(fs), dir, cluster, nil, known)
+}
+
+// checkSnapshots implements CheckSnapshots. Unless log is nil, it also rejects the snapshots of another history.
+func checkSnapshots(fs vfs.FS, dir string, cluster uint64, log *fork.Log, known []CheckedSnapshot) ([]CheckedSnapshot, error) {
 	snapshots, infos, err := openSnapshots(fs, dir, cluster)
 	if err != nil {
 		return nil, err
@@ -79,19 +84,23 @@ func CheckSnapshots(fs vfs.FS, dir string, cluster uint64, known ...CheckedSnaps
 	for _, info := range infos {
 		if at := slices.IndexFunc(known, func(k CheckedSnapshot) bool { return k.Info == info }); at >= 0 {
 			list = append(list, known[at])
-		} else if err := verifySnapshot(snapshots, info.Last); !errors.Is(err, vfs.ErrNotExist) {
+		} else if err := verifySnapshot(snapshots, info.Last, log); !errors.Is(err, vfs.ErrNotExist) {
 			list = append(list, CheckedSnapshot{Info: info, Err: err})
 		}
 	}
 	return list, nil
 }
 
-func verifySnapshot(dir *snapshot.Dir, last raft.EntryID) error {
+func verifySnapshot(dir *snapshot.Dir, last raft.EntryID, log *fork.Log) error {
 	file, err := dir.Open(last)
 	if err != nil {
 		return err
 	}
-	return errors.Join(file.Verify(nil), file.Close())
+	meta := file.Meta()
+	if err := errors.Join(file.Verify(nil), file.Close()); err != nil || log == nil {
+		return err
+	}
+	return log.Check(dir, meta)
 }
 
 // coversDamage reports whether the newest intact snapshot includes all corrupt entries of the WAL. If so, Open can

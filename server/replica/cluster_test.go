@@ -278,14 +278,19 @@ func (c *cluster) follower() *member {
 // ask submits a request and ticks until it is answered.
 func (m *member) ask(r *Request) Reply {
 	m.c.t.Helper()
-	reply := m.begin(r)
+	return m.c.await(m.begin(r))
+}
+
+// await ticks until a request has its reply.
+func (c *cluster) await(reply **Reply) Reply {
+	c.t.Helper()
 	for range 200 {
 		if *reply != nil {
 			return **reply
 		}
-		m.c.tick(1)
+		c.tick(1)
 	}
-	m.c.t.Fatal("no answer within 200 ticks")
+	c.t.Fatal("no answer within 200 ticks")
 	return Reply{}
 }
 

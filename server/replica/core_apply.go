@@ -35,7 +35,7 @@ func (c *Core) noteApplied(ev AppliedEvent, out *Output) {
 	for seq := c.pendingFrom; seq < ev.PendingFrom && len(c.writes.refusedSeq) > 0; seq++ {
 		delete(c.writes.refusedSeq, seq)
 	}
-	c.pendingFrom = ev.PendingFrom
+	c.pendingFrom = max(c.pendingFrom, ev.PendingFrom) // the event may precede Core.renumber
 	c.revoking.Applied(ev.Index)
 	c.callers.applied(ev.auth, ev.Index)
 	c.admission.Applied(admission.Progress{Applied: ev.Index, PendingFrom: ev.PendingFrom, Applying: c.applying(), Work: ev.cost})

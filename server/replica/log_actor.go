@@ -32,6 +32,7 @@ type Log struct {
 	// newest is the snapshot that was loaded at the start, was installed, or for which the WAL was last compacted.
 	newest     raft.SnapshotMeta
 	reclaiming *reclamation
+	abandoned  abandonedFiles
 	// retire removes snapshots that the log no longer depends on.
 	retire func(oldest, newest raft.EntryID) error
 	ticks  int64
@@ -69,7 +70,10 @@ func (l *Log) Step(ev Event, out *Output) {
 		l.exitDuplicate(ev, out)
 	case retireEvent:
 		l.scrub.newest = ev.Last
-		err = l.retire(ev.Last, ev.Last)
+		err = l.retireOlder(ev.Last, ev.Last)
+	case abandonedEvent:
+		l.abandoned.list = append(l.abandoned.list, ev.Meta)
+		err = l.setAbandonedAside(out)
 	case CopiesEvent:
 		err = l.copies(ev)
 	case TickEvent:
@@ -234,7 +238,7 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 	l.wal.CountFrom(ev.Meta.Last.Index)
 	l.scrub.newest = ev.Meta.Last
 	l.newest = ev.Meta
-	if err := l.retire(ev.Oldest.Last, ev.Meta.Last); err != nil {
+	if err := l.retireOlder(ev.Oldest.Last, ev.Meta.Last); err != nil {
 		return err
 	}
 	retained := measureRetained(l.wal, ev.Oldest.Last.Index, ev.Meta.Last.Index)
@@ -277,6 +281,9 @@ func (l *Log) tick(passed int64, out *Output) error {
 // everySecond retries a write that failed for lack of space. It also reports to the core when the WAL's
 // reserved space becomes low or recovers, which the core would otherwise learn only from a write.
 func (l *Log) everySecond(out *Output) error {
+	if err := l.setAbandonedAside(out); err != nil {
+		return err
+	}
 	l.reportLow(out)
 	l.reportSpace(out)
 	if l.pacer.allows(l.wal.Stats()) {

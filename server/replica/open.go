@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/admission"
@@ -140,7 +141,7 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	meta, bytes, err := r.restoreNewest(rec, infos)
+	meta, bytes, err := r.restoreNewest(log, rec, infos)
 	if err != nil {
 		return nil, err
 	}
@@ -161,6 +162,8 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.Apply.origin.Seq = firstSeq(node.Life().Nonce)
+	r.Apply.pending.restartAt(r.Apply.origin.Seq + 1)
 	log.CountFrom(meta.Last.Index)
 	r.Log = &Log{cfg: cfg, wal: log, newest: meta, retire: r.retire, scrub: newScrubber(&cfg, dir, rec, meta.Last)}
 	found := snapshotpolicy.Start{
@@ -168,8 +171,11 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 		Base: rec.Snapshot.Last.Index, Commit: node.Commit(),
 		Retained: measureRetained(log, rec.Snapshot.Last.Index, meta.Last.Index), Use: r.Log.use(),
 	}
-	r.Core, err = r.newCore(cfg, node, found)
-	return r, err
+	if r.Core, err = r.newCore(cfg, node, found); err != nil {
+		return nil, err
+	}
+	r.Core.unconfirmed = unconfirmedSnapshots(dir, infos, meta.Last)
+	return r, nil
 }
 
 // newCore builds the core and its parts, after the other two actors.
@@ -192,8 +198,10 @@ func (r *Replica) newCore(cfg Config, node *raft.Node, found snapshotpolicy.Star
 		applyCredit: cfg.ApplyBytesMax,
 		applied:     found.Newest.Last.Index,
 		delivered:   found.Newest.Last.Index,
-		pendingFrom: 1,
+		pendingFrom: r.Apply.pending.low,
 		verdict:     &r.verdict,
+
+		leaseRequests: leaseRequestQueue{seq: r.Apply.origin.Seq},
 	}, nil
 }
 
@@ -211,20 +219,27 @@ func hubOptions(cfg *Config) mvcc.HubOptions {
 	return mvcc.HubOptions{FragmentBytes: cfg.WatchFragmentBytes}
 }
 
-// restoreNewest loads the state from the newest intact snapshot from which the log can be replayed without a gap. It
-// returns the snapshot's metadata and file size. If there is no such snapshot, it starts from the empty state, provided
-// that the log starts at index 1.
-func (r *Replica) restoreNewest(rec *wal.Recovered, infos []snapshot.Info) (meta raft.SnapshotMeta, bytes int64, err error) {
+// restoreNewest loads the state from the newest intact snapshot of the log's own history from which the log can be
+// replayed without a gap. It returns the snapshot's metadata and file size. If there is no such snapshot, it starts from
+// the empty state, provided that the log starts at index 1.
+func (r *Replica) restoreNewest(log *wal.Log, rec *wal.Recovered, infos []snapshot.Info) (meta raft.SnapshotMeta, bytes int64, err error) {
+	var abandoned []error
 	for _, info := range usableSnapshots(rec, infos) {
 		s, meta, err := r.loadState(info.Last)
-		if err == nil {
-			r.Apply.state, r.Apply.config = s, meta.Config
-			return meta, info.Size, nil
+		if err != nil {
+			r.damaged = append(r.damaged, err)
+			continue
 		}
-		r.damaged = append(r.damaged, err)
+		err = checkAgainstLog(log, rec, r.dir, meta)
+		if errors.Is(err, fork.ErrAbandoned) {
+			abandoned = append(abandoned, err)
+			continue
+		}
+		r.Apply.state, r.Apply.config = s, meta.Config
+		return meta, info.Size, err
 	}
 	if rec.First > 1 {
-		return meta, 0, noSnapshotError(rec, r.damaged)
+		return meta, 0, noSnapshotError(rec, append(abandoned, r.damaged...))
 	}
 	initial := rec.Snapshot
 	if initial.Last.Index > 0 {

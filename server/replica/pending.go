@@ -99,6 +99,16 @@ func (p *pending) expired(now uint64) (rs []*Request) {
 	return rs
 }
 
+// restartAt removes and returns all requests, and makes seq the next sequence number.
+func (p *pending) restartAt(seq uint64) (rs []*Request) {
+	for p.low < p.high {
+		rs = append(rs, p.take(p.low))
+	}
+	p.low = seq
+	p.high = seq
+	return rs
+}
+
 func (p *pending) advance() {
 	for p.low < p.high && *p.slot(p.low) == nil {
 		p.low++

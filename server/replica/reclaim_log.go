@@ -70,7 +70,8 @@ func (l *Log) removeStrays(ev reclaimEvent) (removed bool) {
 	newest := max(ev.Newest, l.newest.Last.Index)
 	infos, _ := l.scrub.dir.List() // after an error, the next reclaimEvent tries again
 	for _, info := range infos {
-		if newest < info.Last.Index && info.Last.Index <= ev.Applied && l.scrub.dir.Remove(info.Last) == nil {
+		stray := newest < info.Last.Index && info.Last.Index <= ev.Applied && !l.abandoned.within(info.Last.Index)
+		if stray && l.scrub.dir.Remove(info.Last) == nil {
 			removed = true
 		}
 	}
@@ -130,7 +131,7 @@ func (l *Log) compactTo(oldest raft.SnapshotMeta, first raft.Index, deleteOlder 
 	if !deleteOlder {
 		return nil
 	}
-	return l.retire(oldest.Last, l.newest.Last)
+	return l.retireOlder(oldest.Last, l.newest.Last)
 }
 
 // verifyStepsMax bounds the pieces of 256 KiB that one job reads. Writes wait for the result, so a job starts at every tick.

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -67,9 +68,14 @@ func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 		return false, fmt.Errorf("%w: sync the snapshot directory: %w", wal.ErrFailed, err)
 	}
 	stateOptions := func(c raft.Configuration) state.Options { return state.Options{Members: membership(c).Members} }
+	log, err := wal.OpenSalvage(cfg.FS, cfg.logDir())
+	if err != nil {
+		return false, nil
+	}
+	defer log.Close()
 	for _, info := range slices.Backward(infos) {
 		_, meta, err := loadState(dir, info.Last, cfg.LoadRunner, stateOptions)
-		if err != nil {
+		if err != nil || fork.Of(log).Check(dir, meta) != nil {
 			continue
 		}
 		m, err := wal.OpenMend(options)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -78,9 +79,23 @@ func SalvageSnapshot(fs vfs.FS, dir string) (*Salvaged, error) {
 		}
 		s.state, s.config, s.Last = from, meta.Config.Config, meta.Last
 		s.Revision, s.Committed = from.Revision(), from.Revision()
+		s.Missing = append(s.Missing, rivalsOf(meta, snapshots, infos)...)
 		return s, nil
 	}
 	return nil, fmt.Errorf("%w in %s (%d are unreadable) %s", errNoSnapshot, path.Join(dir, SnapshotDir), len(infos), strings.Join(s.Missing[1:], "; "))
+}
+
+// rivalsOf describes the snapshots that belong to another history than the chosen snapshot. Without the WAL, nothing
+// shows which history the member continued.
+func rivalsOf(chosen raft.SnapshotMeta, dir *snapshot.Dir, infos []snapshot.Info) (rivals []string) {
+	for _, info := range infos {
+		other, ok := fork.ReadMeta(dir, info.Last)
+		if ok && other.Stamps.Differ(chosen.Stamps, min(other.Last.Index, chosen.Last.Index)) {
+			rivals = append(rivals, fmt.Sprintf("the writes in snapshot %s, which belongs to another history and may be more recent; to read that snapshot, move %s away",
+				info.Name(), snapshot.FileName(chosen.Last)))
+		}
+	}
+	return rivals
 }
 
 func salvageOptions(c raft.Configuration) state.Options {
@@ -109,8 +124,8 @@ type noCleanupFS struct{ vfs.FS }
 func (noCleanupFS) MkdirAll(string) error { return nil }
 func (noCleanupFS) Remove(string) error   { return nil }
 
-// read builds s's state by loading a snapshot and applying the log entries after it. Among the intact snapshots, it
-// chooses the one from which the log can be replayed furthest.
+// read builds s's state by loading a snapshot and applying the log entries after it. Among the intact snapshots of the
+// log's own history, it chooses the one from which the log can be replayed furthest.
 func (s *Salvaged) read(fs vfs.FS, dir string, log *wal.Salvage) error {
 	snapshots, infos, err := openSnapshots(fs, dir, s.Cluster)
 	if err != nil {
@@ -120,6 +135,9 @@ func (s *Salvaged) read(fs vfs.FS, dir string, log *wal.Salvage) error {
 	var damaged error
 	for _, info := range infos {
 		from, meta, err := loadState(snapshots, info.Last, nil, salvageOptions)
+		if err == nil {
+			err = fork.Of(log).Check(snapshots, meta)
+		}
 		s.snapshots = append(s.snapshots, CheckedSnapshot{Info: info, Err: err})
 		if err == nil {
 			s.state, s.config = from, meta.Config.Config

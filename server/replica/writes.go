@@ -76,29 +76,6 @@ func (c *Core) checkDisks(r *Request) error {
 	return nil
 }
 
-// assignIDs gives each new request its ID, just before it is proposed or forwarded. The state machine detects
-// duplicates only within a limited window of sequence numbers. Assigning IDs this late keeps requests that are
-// rejected earlier from using up that window.
-func (c *Core) assignIDs(rs []*Request) {
-	for _, r := range rs {
-		if r.id.Seq == 0 {
-			c.origin.Seq++
-			r.id = c.origin
-		}
-	}
-}
-
-// releaseIDs undoes assignIDs for requests that were not proposed after all. A request that is being resent
-// keeps its ID. The other IDs must be the most recently assigned.
-func (c *Core) releaseIDs(rs []*Request) {
-	for _, r := range rs {
-		if !r.resent() && r.id.Seq != 0 {
-			c.origin.Seq--
-			r.id = state.RequestID{}
-		}
-	}
-}
-
 // checkOverload rejects a request if too many committed entries are waiting to be applied (etcd's "too
 // many requests"), or if too many requests are pending on this member. The second limit also keeps the
 // pending sequence numbers within the state machine's deduplication window, so that a duplicate command
@@ -240,9 +217,13 @@ func (c *Core) entries(commands []state.Encoded) [][]byte {
 	return datas
 }
 
-// retry queues a request for resending, either immediately or at the next tick.
-func (w *writeQueue) retry(ev retryEvent, now uint64) {
+// retry queues a request for resending, either immediately or at the next tick. It drops a copy whose sequence number is
+// below pendingFrom, because the process has abandoned that ID (request_ids.go).
+func (w *writeQueue) retry(ev retryEvent, now, pendingFrom uint64) {
 	w.lastRetry = ev.Number
+	if ev.Request.resent() && ev.Request.id.Seq < pendingFrom {
+		return
+	}
 	delete(w.refusedSeq, ev.Request.id.Seq)
 	ev.Request.deadline = now + ev.Left
 	if ev.Later {

@@ -13,7 +13,7 @@ type RequestID struct {
 	Member      uint64 // the member that received the request
 	Incarnation uint64 // identifies the member's disk; changes if the disk is replaced
 	Boot        uint64 // counts the member's starts
-	Seq         uint64 // numbers one boot's requests from 1; 0 marks an internal command, which gets no reply
+	Seq         uint64 // rises with each request of a process; 0 marks an internal command, which gets no reply
 }
 
 // Command is a client's request in the log.

@@ -36,7 +36,7 @@
 // If the network duplicates member 1's message and the leader proposes sequence
 // number 18 again, the window already contains 18. The command is skipped with
 // [ErrDuplicate], which no client sees. If member 1 restarts, its boot counter
-// becomes 5 and its sequence numbers start over. Once a request of boot 5 is applied,
+// becomes 5, and its sequence numbers start at a new point. Once a request of boot 5 is applied,
 // delayed requests of boot 4 are skipped with [ErrAmbiguous].
 //
 // When lease 7 expires, the leader of term 3 proposes its revocation. Applying it

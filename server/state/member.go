@@ -211,6 +211,15 @@ func (s *State) Applied(id RequestID) bool {
 	return row.window.applied(id)
 }
 
+// LatestRequest returns the highest ID among a member's applied requests. Boot and Seq are 0 if there is no such request.
+func (s *State) LatestRequest(member uint64) RequestID {
+	row := s.members.find(member)
+	if row == nil {
+		return RequestID{Member: member}
+	}
+	return RequestID{Member: member, Incarnation: row.window.incarnation, Boot: row.window.boot, Seq: row.window.high}
+}
+
 // Removed reports whether a member was removed from the cluster.
 func (s *State) Removed(id uint64) bool {
 	_, found := slices.BinarySearch(s.members.removed, id)

@@ -17,8 +17,8 @@ const windowWords = WindowSize / 64
 // applied, so that each is applied at most once, however often it is duplicated or resent.
 //
 // The last WindowSize sequence numbers are tracked in a ring of bits, indexed by seq modulo WindowSize. An older
-// request is rejected, because it may have been applied. Sequence numbers start over each time the member starts
-// (RequestID.Boot). In the diagram, h is the field high, the highest sequence number applied:
+// request is rejected, because it may have been applied. Sequence numbers start anew, at any value, each time the member
+// starts (RequestID.Boot). In the diagram, h is the field high, the highest sequence number applied:
 //
 //	seq  …  h-65536 | h-65535  …  h-2  h-1   h | h+1 …
 //	      forgotten |       1       1    0   1 | fresh
@@ -121,7 +121,7 @@ func (w *window) set(seq uint64) {
 }
 
 // restart clears the window after the member has restarted. boot is the member's new start count, for which
-// sequence numbers begin again at 1.
+// sequence numbers begin anew.
 func (w *window) restart(boot uint64) {
 	*w = window{incarnation: w.incarnation, boot: boot}
 }

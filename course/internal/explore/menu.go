@@ -55,6 +55,7 @@ var menu = []struct {
 		{"wrong-state", "A member's memory is corrupted"},
 		{"old-disk", "A disk is reverted to an old copy"},
 		{"old-disk-of-old-voters", "A reverted disk lists replaced voters"},
+		{"old-disk-request-ids", "A reverted disk repeats a boot number"},
 		{"old-leader", "The leader's disk is reverted"},
 		{"wedge", "An election after a missed rejoin"},
 	}},

@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -103,7 +104,11 @@ func (s *starter) inspectSnapshots(fs disk.FS, l *damagedLog) (err error) {
 	} else if l.snapshots, err = replica.CheckSnapshots(fs, s.cfg.Dir, l.cluster); err != nil {
 		return err
 	}
-	for _, file := range l.snapshots {
+	for i := range l.snapshots {
+		file := &l.snapshots[i]
+		if file.Err == nil {
+			file.Err = fork.Of(l.intact).CheckFile(l.dir, file.Last)
+		}
 		if file.Err == nil {
 			l.offered = file.Last
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/disktest"
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -18,7 +19,7 @@ var someSnapshot = raft.EntryID{Index: 7, Term: 2}
 func crowdedDisk(t *testing.T) *disk.Mem {
 	fs := disk.NewMem()
 	writeFiles(t, fs, "/d", "old", "snap/1.snap", "super", "0000000000000001.wal")
-	writeFiles(t, fs, "/d", "odd", setAsideDir+"/1/super", replacedDir+"/1/super", path.Join(incomingDir, snapshot.FileName(someSnapshot)))
+	writeFiles(t, fs, "/d", "odd", asidedir.Name+"/1/super", replacedDir+"/1/super", path.Join(incomingDir, snapshot.FileName(someSnapshot)))
 	writeFiles(t, fs, "/d", `{"accepted":true}`, readmissionFile)
 	writeFiles(t, fs, Prepared("/d"), "new", "snap/1.snap", "super")
 	return fs
@@ -36,7 +37,7 @@ func TestOperationsOnTheDisk(t *testing.T) {
 			return []any{found, r}, err
 		},
 		"list extra files": func(fs disk.FS) (any, error) { return ListExtraFiles(fs, "/d") },
-		"next number":      func(fs disk.FS) (any, error) { return nextNumber(fs, setAsideDir, []string{"/d"}) },
+		"next number":      func(fs disk.FS) (any, error) { return asidedir.NextNumber(fs, asidedir.Name, []string{"/d"}) },
 		"move data":        func(fs disk.FS) (any, error) { return nil, moveData(fs, "/d", "/d/set-aside/2") },
 		"move a snapshot": func(fs disk.FS) (any, error) {
 			r := &repair{starter: newStarter(&fakeHost{}, Settings{}, replica.Config{FS: fs, Dir: "/d"})}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
 )
 
 // ExtraFile is a file or subdirectory in a member's directories that is not part of its current data.
@@ -37,7 +38,7 @@ func ListExtraFiles(fs disk.FS, dirs ...string) (list []ExtraFile, err error) {
 func describeExtraFile(fs disk.FS, dir, name string) ([]ExtraFile, error) {
 	at := path.Join(dir, name)
 	switch {
-	case name == setAsideDir:
+	case name == asidedir.Name:
 		return listNumbered(fs, at, "this member's old data; kept until `holdfast set-aside delete` removes it")
 	case name == replacedDir:
 		return listNumbered(fs, at, "data from before a reset, `holdfast recover` or `restore`; kept until `holdfast set-aside delete` removes it")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
@@ -40,7 +41,7 @@ func checkOwnEntries(t *testing.T, fs disk.FS, own storedMember) {
 	defer log.Close()
 	var lost, foreign []raft.Index
 	for _, want := range own.log[own.start:] {
-		switch got := entryAt(log, want.Index); {
+		switch got := fork.EntryAt(log, want.Index); {
 		case got == nil && !slices.Contains(own.badEntries, want.Index):
 			lost = append(lost, want.Index)
 		case got != nil && (got.Term != want.Term || !bytes.Equal(got.Data, want.Data)):

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
@@ -260,7 +262,7 @@ func (r *rejoin) askPeers() error {
 			err = r.ask(u)
 		}
 		if err == nil {
-			if r.note.Aside, err = nextNumber(r.fs, setAsideDir, r.dirs()); err != nil {
+			if r.note.Aside, err = asidedir.NextNumber(r.fs, asidedir.Name, r.dirs()); err != nil {
 				return err
 			}
 			r.note.Accepted = true
@@ -316,7 +318,7 @@ func (r *rejoin) checkHistory(u string, peer *History) error {
 			return err
 		}
 		defer log.Close()
-		if fork := forkOf(log, peer.Stamps, peer.Commit.Index); fork > 0 && fork <= log.HardState.Commit {
+		if at := fork.Of(log).Find(peer.Stamps, peer.Commit.Index); at > 0 && at <= log.HardState.Commit {
 			relation = Conflict
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -137,14 +138,14 @@ func (r *repair) confirmDamage() error {
 	return nil
 }
 
-// setDamagedAside moves the damaged snapshots to a new numbered directory under setAsideDir. They are not deleted,
+// setDamagedAside moves the damaged snapshots to a new numbered directory under asidedir.Name. They are not deleted,
 // because an unreadable file may hold data that exists nowhere else.
 func (r *repair) setDamagedAside() error {
-	number, err := nextNumber(r.fs, setAsideDir, r.dirs())
+	number, err := asidedir.NextNumber(r.fs, asidedir.Name, r.dirs())
 	if err != nil {
 		return err
 	}
-	to := path.Join(setAsideDir, strconv.Itoa(number), replica.SnapshotDir)
+	to := path.Join(asidedir.Name, strconv.Itoa(number), replica.SnapshotDir)
 	for i, file := range slices.Backward(r.disk.snapshots) {
 		if file.Err == nil {
 			continue
@@ -167,15 +168,5 @@ func (r *repair) setDamagedAside() error {
 
 // moveSnapshot durably moves a snapshot between two folders of the data directory.
 func (r *repair) moveSnapshot(last raft.EntryID, from, to string) error {
-	from, to, name := path.Join(r.cfg.Dir, from), path.Join(r.cfg.Dir, to), snapshot.FileName(last)
-	if err := r.fs.MkdirAll(to); err != nil {
-		return err
-	}
-	if err := r.fs.Rename(path.Join(from, name), path.Join(to, name)); err != nil {
-		return err
-	}
-	if err := r.fs.SyncDir(to); err != nil {
-		return err
-	}
-	return r.fs.SyncDir(from)
+	return asidedir.Move(r.fs, snapshot.FileName(last), path.Join(r.cfg.Dir, from), path.Join(r.cfg.Dir, to))
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -54,21 +55,21 @@ func (r *repair) checkSource(url string, response Response) (source, error) {
 	case len(own.Bound) > 0 && !commonPast(own, theirs):
 		return peer, errOtherHistory
 	}
-	peer.commit, peer.stamps, peer.fork = theirs.Commit, theirs.Stamps, forkOf(r.own, theirs.Stamps, theirs.Commit.Index)
+	peer.commit, peer.stamps, peer.fork = theirs.Commit, theirs.Stamps, fork.Of(r.own).Find(theirs.Stamps, theirs.Commit.Index)
 	if r.conflicts(peer.fork, peer.commit) {
 		return peer, errOtherHistory
 	}
 	return peer, nil
 }
 
-// conflicts reports whether it is unsafe to use a peer's data. id identifies an entry in the peer's log. fork is the
+// conflicts reports whether it is unsafe to use a peer's data. id identifies an entry in the peer's log. from is the
 // first index at which that log differs from this member's, or 0 if no difference is known. The data is unsafe in two
 // cases:
-//   - This member has committed its own entry at fork.
-//   - id is at or after fork, and this member's log has an entry with the same index and term. That term then had two
+//   - This member has committed its own entry at from.
+//   - id is at or after from, and this member's log has an entry with the same index and term. That term then had two
 //     leaders, and Raft's log matching would not detect the difference.
-func (r *repair) conflicts(fork raft.Index, id raft.EntryID) bool {
-	return fork > 0 && (fork <= r.own.HardState.Commit || id.Index >= fork && termAt(r.own.Recovered(), id.Index) == id.Term)
+func (r *repair) conflicts(from raft.Index, id raft.EntryID) bool {
+	return from > 0 && (from <= r.own.HardState.Commit || id.Index >= from && fork.TermAt(r.own.Recovered(), id.Index) == id.Term)
 }
 
 // isForeignSnapshot reports whether a snapshot's metadata shows that the snapshot belongs to another cluster history.
@@ -78,7 +79,7 @@ func (r *repair) isForeignSnapshot(peer source, meta raft.SnapshotMeta) bool {
 	own, theirs := r.disk.history, HistoryOf(&raft.Status{Config: meta.Config})
 	return peer.legacy && len(own.Bound) > 0 && len(theirs.Bound) > 0 && !commonPast(own, theirs) ||
 		meta.Stamps.Differ(peer.stamps, min(meta.Last.Index, peer.commit.Index)) ||
-		r.conflicts(forkOf(r.own, meta.Stamps, meta.Last.Index), meta.Last)
+		r.conflicts(fork.Of(r.own).Find(meta.Stamps, meta.Last.Index), meta.Last)
 }
 
 // entries fetches entries from a peer, and verifies that they were requested and don't conflict with this log.

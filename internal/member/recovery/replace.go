@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -56,7 +57,7 @@ func Replace(fs disk.FS, dirs ...string) (old []string, err error) {
 // begin chooses the directory for the old data, saves r in replacementFile so that the replacement survives a crash,
 // and then performs the replacement. It returns the directories that hold the old data.
 func (r replacement) begin(fs disk.FS, dirs []string) (old []string, err error) {
-	if r.Number, err = nextNumber(fs, replacedDir, dirs); err != nil {
+	if r.Number, err = asidedir.NextNumber(fs, replacedDir, dirs); err != nil {
 		return nil, err
 	}
 	if err := SaveNote(fs, path.Join(dirs[0], replacementFile), r); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -43,7 +44,7 @@ func compacted() storedMember {
 }
 
 func hasSetAside(fs disk.FS) bool {
-	names, _ := fs.List(path.Join("/data", setAsideDir))
+	names, _ := fs.List(path.Join("/data", asidedir.Name))
 	return len(names) > 0
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -42,7 +43,7 @@ type Standing struct {
 }
 
 func standingOf(rec *wal.Recovered, st *raft.Status, reverted bool) *Standing {
-	s := &Standing{Reverted: reverted, Last: raft.EntryID{Term: termAt(rec, rec.Last), Index: rec.Last}, Boot: rec.Boot}
+	s := &Standing{Reverted: reverted, Last: raft.EntryID{Term: fork.TermAt(rec, rec.Last), Index: rec.Last}, Boot: rec.Boot}
 	s.Term = max(rec.HardState.Term, s.Last.Term)
 	for _, mark := range rec.Peers {
 		s.Term = max(s.Term, mark.Term)
@@ -227,7 +228,7 @@ func (r *rejoin) checkDisks(disks []*History) error {
 		// Relate detects differing logs by their stamps (random values that identify each term's leader), but entries
 		// from before the cluster had a lineage ID have no stamps. Therefore also compare the term of the peer's last
 		// committed entry with the term at that index in this WAL.
-		term := termAt(r.log.recovered, h.Commit.Index)
+		term := fork.TermAt(r.log.recovered, h.Commit.Index)
 		switch {
 		case h.newcomer() || chosen && term != 0 && term != h.Commit.Term || Relate(history, h) != Same || h.Commit.Index > best.Standing.Last.Index:
 			return fmt.Errorf("%w: member %v has another history, and each side may hold writes that the other lacks. %s", errNoResume, id, r.howToRecover())
@@ -307,7 +308,7 @@ func marksAfterResume(rec *wal.Recovered, disks []*History) []raft.PeerMark {
 	}
 	drop(raft.NodeID(rec.Member))
 	for _, h := range disks {
-		if s := h.Standing; termAt(rec, s.Last.Index) != s.Last.Term {
+		if s := h.Standing; fork.TermAt(rec, s.Last.Index) != s.Last.Term {
 			drop(h.Disk.Member)
 			marks = append(marks, raft.PeerMark{ID: h.Disk.Member, Incarnation: h.Disk.Incarnation, Boot: s.Boot, Term: s.Last.Term, Match: s.Last.Index})
 		}

@@ -8,15 +8,13 @@ import (
 	"strconv"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
 const (
-	// setAsideDir is the subdirectory that receives a member's old data, in a new numbered directory each time.
-	// Only an operator removes that data.
-	setAsideDir = "set-aside"
 	// readmissionFile is the file in the data directory that stores this member's request to rejoin, until the new
 	// WAL is durable. After a crash, the member repeats the same request and completes the rejoin.
 	readmissionFile = "readmission.json"
@@ -28,7 +26,7 @@ type readmission struct {
 	Cluster  uint64 `json:"cluster"`
 	Asked    bool   `json:"asked"`    // the request was sent, and may have taken effect
 	Accepted bool   `json:"accepted"` // the cluster expects the new disk
-	Aside    int    `json:"aside"`    // names the directory under setAsideDir for the old data
+	Aside    int    `json:"aside"`    // names the directory under asidedir.Name for the old data
 	// Peers are peer URLs of the cluster to rejoin, which the flags may not list (see [superseded]).
 	Peers []string `json:"peers,omitempty"`
 	// PeersReverted records that no quorum could form because too many peers' disks were replaced by older copies.
@@ -52,7 +50,7 @@ func (s *starter) beginRejoin(r readmission) error {
 	// Move the data aside, unless the WAL is already the new one, created by an earlier start.
 	if err != nil || id.Incarnation != raft.Incarnation(r.Incarnation) {
 		for _, dir := range s.dirs() {
-			to := path.Join(dir, setAsideDir, strconv.Itoa(r.Aside))
+			to := path.Join(dir, asidedir.Name, strconv.Itoa(r.Aside))
 			if err := s.retryWhileDiskFull(func() error { return moveData(s.fs, dir, to) }); err != nil {
 				return fmt.Errorf("set aside the old data in %s: %w", dir, err)
 			}
@@ -60,7 +58,7 @@ func (s *starter) beginRejoin(r readmission) error {
 	}
 	s.adoptIdentity(r.Cluster, r.Member)
 	s.cfg.Incarnation = raft.Incarnation(r.Incarnation)
-	s.host.Info("rejoining the cluster", "member-id", hex(r.Member), "cluster-id", hex(r.Cluster), "old-data", path.Join(s.cfg.Dir, setAsideDir))
+	s.host.Info("rejoining the cluster", "member-id", hex(r.Member), "cluster-id", hex(r.Cluster), "old-data", path.Join(s.cfg.Dir, asidedir.Name))
 	return nil
 }
 
@@ -69,7 +67,7 @@ func (s *starter) beginRejoin(r readmission) error {
 // start moved the old data there, and was interrupted while it created the new WAL. Either WAL may have lost its
 // superblock, so the superblocks alone don't show the collision.
 func (s *starter) avoidOverwrite(r *readmission) error {
-	moved, err := dataIn(s.fs, path.Join(s.cfg.LogDir, setAsideDir, strconv.Itoa(r.Aside)))
+	moved, err := dataIn(s.fs, path.Join(s.cfg.LogDir, asidedir.Name, strconv.Itoa(r.Aside)))
 	if err != nil || len(moved) == 0 {
 		return err
 	}
@@ -80,7 +78,7 @@ func (s *starter) avoidOverwrite(r *readmission) error {
 	if err != nil || !slices.ContainsFunc(left, taken) {
 		return err
 	}
-	if r.Aside, err = nextNumber(s.fs, setAsideDir, s.dirs()); err != nil {
+	if r.Aside, err = asidedir.NextNumber(s.fs, asidedir.Name, s.dirs()); err != nil {
 		return err
 	}
 	return s.saveReadmission(*r)
@@ -94,24 +92,6 @@ func (s *starter) dirs() []string {
 func (s *starter) readmissionPath() string { return path.Join(s.cfg.Dir, readmissionFile) }
 
 func (s *starter) saveReadmission(r readmission) error { return SaveNote(s.fs, s.readmissionPath(), r) }
-
-// nextNumber returns a number greater than that of every numbered subdirectory of folder, in any of dirs. The
-// existing numbers may have gaps, because an operator may have deleted some subdirectories.
-func nextNumber(fs disk.FS, folder string, dirs []string) (int, error) {
-	last := 0
-	for _, dir := range dirs {
-		names, err := fs.List(path.Join(dir, folder))
-		if err != nil && !errors.Is(err, disk.ErrNotExist) {
-			return 0, err
-		}
-		for _, name := range names {
-			if n, err := strconv.Atoi(name); err == nil {
-				last = max(last, n)
-			}
-		}
-	}
-	return last + 1, nil
-}
 
 // dataIn returns the names of the WAL files and the snapshot directory in dir. It omits unrelated files, such
 // as lost+found in the root of a file system.
@@ -164,7 +144,7 @@ func moveFiles(fs disk.FS, from, to string) error {
 
 func (s *starter) hasSetAside() bool {
 	// An error is harmless here: the result only affects how a full disk is handled.
-	next, _ := nextNumber(s.fs, setAsideDir, s.dirs())
+	next, _ := asidedir.NextNumber(s.fs, asidedir.Name, s.dirs())
 	return next > 1
 }
 

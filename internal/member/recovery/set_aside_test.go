@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
@@ -22,7 +23,7 @@ func TestSetAsideSurvivesPowerLoss(t *testing.T) {
 		begin := disk.NewMem()
 		writeFiles(t, begin, "/d", "old", "snap/1.snap", "snap/2.snap")
 		writeFiles(t, begin, walDir, "old", "super", "0000000000000001.wal", "0000000000000002.wal")
-		writeFiles(t, begin, path.Join("/d", setAsideDir, "1"), "odd", "super") // of an earlier time
+		writeFiles(t, begin, path.Join("/d", asidedir.Name, "1"), "odd", "super") // of an earlier time
 		r := readmission{Readmission: Readmission{Member: 3, Incarnation: 77}, Cluster: 5, Accepted: true, Aside: 2}
 		if err := SaveNote(begin, path.Join("/d", readmissionFile), r); err != nil {
 			t.Fatal(err)
@@ -51,9 +52,9 @@ func TestSetAsideSurvivesPowerLoss(t *testing.T) {
 				if id, err := wal.Identify(fs, walDir); err != nil || id.Incarnation != 77 {
 					t.Fatalf("step %d: the new log: %+v, %v", k, id, err)
 				}
-				kept := contents(t, fs, path.Join("/d", setAsideDir, "2"))
+				kept := contents(t, fs, path.Join("/d", asidedir.Name, "2"))
 				if walDir != "/d" {
-					kept += " " + contents(t, fs, path.Join(walDir, setAsideDir, "2"))
+					kept += " " + contents(t, fs, path.Join(walDir, asidedir.Name, "2"))
 				}
 				if strings.Count(kept, "=old") != 5 {
 					t.Fatalf("step %d: kept %s", k, kept)
@@ -69,7 +70,7 @@ func acceptRejoin(t *testing.T, fs disk.FS) (aside string) {
 	if err := SaveNote(fs, path.Join("/data", readmissionFile), r); err != nil {
 		t.Fatal(err)
 	}
-	return path.Join("/data", setAsideDir, "1")
+	return path.Join("/data", asidedir.Name, "1")
 }
 
 func startAndClose(t *testing.T, fs disk.FS) error {
@@ -194,7 +195,7 @@ func damageFiles(t *testing.T, fs *disk.Mem, zeroed, lost []string) {
 
 // The old files must also survive if the new WAL is intact, and only its reads fail.
 func TestReadErrorKeepsSetAsideData(t *testing.T) {
-	fs, aside := disk.NewMem(), path.Join("/d", setAsideDir, "1")
+	fs, aside := disk.NewMem(), path.Join("/d", asidedir.Name, "1")
 	writeFiles(t, fs, aside, "old", "super", "0000000000000001.wal")
 	r := readmission{Readmission: Readmission{Member: 3, Incarnation: 77}, Cluster: 5, Accepted: true, Aside: 1}
 	if err := SaveNote(fs, path.Join("/d", readmissionFile), r); err != nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/asidedir"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -60,7 +61,7 @@ func TestRepairContinuesAfterPartialMove(t *testing.T) {
 	own := peer
 	own.start, own.badSnapshots = 8, peer.snapshots
 	fs := own.store(t, 1)
-	fs.SetInjector(disk.FailOn(disk.OpSyncDir, setAsideDir, 1, 1, disk.ErrNoSpace))
+	fs.SetInjector(disk.FailOn(disk.OpSyncDir, asidedir.Name, 1, 1, disk.ErrNoSpace))
 	started, err := newRepairHost(t, []storedMember{peer, peer}).start(fs)
 	if err != nil {
 		t.Fatal(err)

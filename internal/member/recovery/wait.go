@@ -42,7 +42,7 @@ func (s *starter) waitForOperator(c reason.Condition) error {
 }
 
 // retryWhileDiskFull calls step(), and retries for as long as it fails because the disk is full. It retries only if
-// this member is rejoining or has old data in setAsideDir, because an operator can then free space by deleting the
+// this member is rejoining or has old data in asidedir.Name, because an operator can then free space by deleting the
 // old data. A failed WAL write or sync (wal.ErrFailed) is never retried, even if a full disk has caused it.
 func (s *starter) retryWhileDiskFull(step func() error) error {
 	for {

@@ -174,7 +174,7 @@ var rules = map[string]rule{
 	"server/options": {[]string{"server", "wal", "internal/base/suggest", "internal/base/textfile", "go.yaml.in/yaml/v2", yaml},
 		"parses flags, variables and files into a configuration, and starts nothing"},
 	"server/replica": {[]string{"mvcc", "raft", "server/auth", "server/batch", "server/internal/expiry", "server/internal/sorted", "server/state", "snapshot", "transport", "vfs",
-		"wal", "server/internal/admission", "server/internal/snapshotpolicy", "internal/member/batching"},
+		"wal", "server/internal/admission", "server/internal/snapshotpolicy", "internal/member/asidedir", "internal/member/batching", "internal/member/fork"},
 		"makes decisions and leaves their execution to a driver, so it uses neither sockets nor gRPC"},
 	"server/servertest": {[]string{"raft", "server", "server/internal/settings", "internal/disk", "internal/disk/testdisk", "internal/member/recovery",
 		"internal/testbed/faultnet", "internal/testbed/proc", etcdClient, grpc, zap},
@@ -454,6 +454,10 @@ var rules = map[string]rule{
 		"wraps any file system, and is independent of file formats"},
 
 	// Member logic that the server shares with the simulator or the commands.
+	"internal/member/asidedir": {[]string{"vfs"},
+		"moves files for the running member and for recovery, whatever they contain"},
+	"internal/member/fork": {[]string{"raft", "snapshot", "wal"},
+		"only compares files, for the running member, recovery and the commands"},
 	"internal/member/batching": {[]string{"raft", "server/batch", "wal"},
 		"runs a policy for any driver, and passes counts to the policy, never commands"},
 	"internal/member/capacity": {[]string{"internal/base/offheap", "github.com/KimMachineGun/automemlimit/memlimit"},
@@ -469,7 +473,7 @@ var rules = map[string]rule{
 	"internal/member/reason": {nil,
 		"only defines the codes that servers send and tools read"},
 	"internal/member/recovery": {[]string{"raft", "server/replica", "server/state", "snapshot", "transport", "wal", "internal/disk",
-		"internal/member/reason"},
+		"internal/member/asidedir", "internal/member/fork", "internal/member/reason"},
 		"decides for both drivers how a member starts, so it uses neither sockets nor clocks"},
 	"internal/member/setaside": {[]string{"wal", "internal/disk"},
 		"lists and deletes directories; it never reads their data"},

@@ -46,6 +46,8 @@ var Engine = []Package{
 	{Path: "server/internal/expiry", MayImport: durations},
 	{Path: "server/internal/admission", MayImport: durations},
 	{Path: "server/internal/snapshotpolicy"},
+	{Path: "internal/member/fork"},
+	{Path: "internal/member/asidedir"},
 	{Path: "server/replica", MayImport: []string{"time", "weak"}}, // weak pointers are only compared with live pointers
 	{Path: "internal/member/recovery", MayImport: durations},
 	{Path: "internal/member/peering", NotCovered: connections, NotMutated: connections},

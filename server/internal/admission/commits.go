@@ -81,6 +81,9 @@ func (c *Controller) Received(entries []raft.Entry, commit raft.Index) {
 	}
 }
 
+// SetOrigin replaces Config.Origin.
+func (c *Controller) SetOrigin(origin state.RequestID) { c.cfg.Origin = origin }
+
 func (c *Controller) highestOwnSeq(e *raft.Entry) (seq uint64) {
 	if len(c.commits.sent) == 0 || e.Type != raft.EntryCommand {
 		return 0

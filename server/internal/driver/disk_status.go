@@ -70,6 +70,10 @@ func (m *Member) publishDamage(out *replica.Output) {
 		m.metrics.DamageFound.Inc()
 		m.log.Warn("found damaged data on this member's disk; the in-memory state is intact, and a new snapshot will replace the damaged data", attrs...)
 	}
+	for _, file := range out.SetAside {
+		m.log.Warn("set aside a snapshot of an abandoned history; the WAL was probably put back from an older copy; holdfast salvage --without-log can save the snapshot's data",
+			"file", file)
+	}
 	if h := out.Healed; h.Places > 0 {
 		m.metrics.DamageHealed.Add(float64(h.Places))
 		m.log.Info("replaced the damaged data on this member's disk", "places", h.Places, "snapshot", h.Snapshot.String(), "log-starts-at", uint64(h.First))
