@@ -140,7 +140,7 @@ func (q *RangeRequest) replaceLast(heap []KeyValue, kv *KeyValue) {
 // Reads returns the maximum number of keys that executing the request reads, or 0 if it may read the
 // whole range. With sorting or filtering, this can be many more keys than the result contains.
 func (q *RangeRequest) Reads() int64 {
-	if q.filters() || q.SortOrder != SortNone && (q.SortOrder != SortAscend || q.SortTarget != SortByKey) {
+	if q.filters() || q.SortTarget != SortByKey || q.SortOrder == SortDescend {
 		return 0
 	}
 	return q.fetchLimit()
@@ -159,10 +159,9 @@ func (q *RangeRequest) fetchLimit() int64 {
 }
 
 // ranks reports whether the request selects a limited number of keys from the whole range by a field other than the
-// key. As in etcd, a sort target without a sort order or filter doesn't: only the first Limit+1 keys are read and
-// sorted.
+// key. Without a sort order or filter, etcd instead sorts only the first Limit+1 keys.
 func (q *RangeRequest) ranks() bool {
-	return q.SortTarget != SortByKey && q.Limit > 0 && (q.SortOrder != SortNone || q.filters())
+	return q.SortTarget != SortByKey && q.Limit > 0
 }
 
 // filters reports whether the request filters keys by revision.

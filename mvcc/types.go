@@ -143,7 +143,7 @@ const (
 )
 
 // Compare is one condition of a transaction. If End is set, the condition must hold for every key in
-// the range, and an empty range is treated as one missing key. A missing key's revisions, version and
+// the range. Deleted keys don't count, and an empty range is treated as one missing key. A missing key's revisions, version and
 // lease are 0. A CompareValue on a missing key is always false, even with CompareNotEqual.
 type Compare struct {
 	Op       CompareOp

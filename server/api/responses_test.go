@@ -125,7 +125,7 @@ func TestRowMemoryIsReserved(t *testing.T) {
 		{"limited", &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 1500}, 0},
 		{"limited to few", &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 1000}, 0},
 		{"few", &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("k001")}, 0},
-		{"a page, sorted", &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 99, SortTarget: pb.RangeRequest_MOD}, 100},
+		{"a page, sorted", &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 99, SortTarget: pb.RangeRequest_MOD}, 2000},
 		{"one", &pb.RangeRequest{Key: []byte("k00001")}, 0},
 		{"number", &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), CountOnly: true}, 0},
 		{"reading transaction", &pb.TxnRequest{Success: rangeOps(all), Failure: rangeOps(sorted)}, 4000},

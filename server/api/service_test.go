@@ -323,3 +323,23 @@ func TestMembersAndStatus(t *testing.T) {
 		t.Errorf("move leader: %v", err)
 	}
 }
+
+// A sort target without an order sorts the whole range before the limit applies, on every path.
+func TestSortPrecedesLimit(t *testing.T) {
+	s := newTester(t)
+	for _, key := range []string{"e", "d", "c", "b", "a"} {
+		s.put(key, "")
+	}
+	oldest := &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("f"), SortTarget: pb.RangeRequest_CREATE, Limit: 1}
+	read := ops(rangeOp(oldest))
+	alone, err := s.svc.Range(bg, oldest)
+	for path, got := range map[string]*pb.RangeResponse{
+		"alone":         ok(s, alone, err),
+		"among reads":   s.txn(&pb.TxnRequest{Success: read}).Responses[0].GetResponseRange(),
+		"after a write": s.txn(&pb.TxnRequest{Success: ops(put("x", ""), nested(read, nil))}).Responses[1].GetResponseTxn().Responses[0].GetResponseRange(),
+	} {
+		if len(got.Kvs) != 1 || string(got.Kvs[0].Key) != "e" || !got.More || got.Count != 5 {
+			t.Errorf("%s: %v, want the key e of five", path, got)
+		}
+	}
+}

@@ -477,7 +477,7 @@ func TestRangeStream(t *testing.T) {
 		{&pb.RangeRequest{Key: []byte("k"), SortOrder: pb.RangeRequest_DESCEND}, errStreamSorted},
 		{&pb.RangeRequest{Key: []byte("k"), SortOrder: pb.RangeRequest_ASCEND, SortTarget: pb.RangeRequest_MOD, MinModRevision: 1}, errStreamSorted},
 		{&pb.RangeRequest{Key: []byte("k"), MaxCreateRevision: 1}, errStreamFiltered},
-		{&pb.RangeRequest{Key: []byte("k"), SortTarget: pb.RangeRequest_MOD}, nil}, // without an order there is no sort, as in etcd
+		{&pb.RangeRequest{Key: []byte("k"), SortTarget: pb.RangeRequest_MOD}, nil}, // a target without an order passes, as in etcd
 	} {
 		if err := s.svc.RangeStream(refused.req, &fakeRangeStream{}); err != refused.want {
 			t.Errorf("%v: %v", refused.req, err)

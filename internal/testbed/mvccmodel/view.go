@@ -38,9 +38,6 @@ func (v View) Range(q *mvcc.RangeRequest) (*mvcc.RangeResult, error) {
 	if q.CountOnly {
 		return res, nil
 	}
-	if q.Limit > 0 && q.SortOrder == mvcc.SortNone && !filters(q) && int64(len(kvs)) > q.Limit+1 {
-		kvs = kvs[:q.Limit+1] // etcd: without an order only these are read, and then sorted by the target
-	}
 	kvs = slices.DeleteFunc(kvs, func(kv mvcc.KeyValue) bool {
 		return !within(kv.ModRevision, q.MinModRevision, q.MaxModRevision) || !within(kv.CreateRevision, q.MinCreateRevision, q.MaxCreateRevision)
 	})
@@ -60,10 +57,6 @@ func (v View) Range(q *mvcc.RangeRequest) (*mvcc.RangeResult, error) {
 	}
 	res.KVs = kvs
 	return res, nil
-}
-
-func filters(q *mvcc.RangeRequest) bool {
-	return q.MinModRevision != 0 || q.MaxModRevision != 0 || q.MinCreateRevision != 0 || q.MaxCreateRevision != 0
 }
 
 // within reports whether a revision is between two bounds, where 0 is none.

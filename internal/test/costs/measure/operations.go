@@ -80,7 +80,7 @@ func rowOf(q mvcc.RangeRequest) string {
 		return "count"
 	case q.Limit == 0:
 		return "range without a limit"
-	case q.MaxModRevision != 0 || q.SortTarget != mvcc.SortByKey && q.SortOrder != mvcc.SortNone:
+	case q.MaxModRevision != 0 || q.SortTarget != mvcc.SortByKey:
 		return "range with a limit, filtered or sorted by another field"
 	}
 	return "range with a limit, in either key order"
