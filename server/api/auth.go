@@ -58,18 +58,23 @@ func (s *Service) AuthDisable(ctx context.Context, _ *pb.AuthDisableRequest) (*p
 	return &pb.AuthDisableResponse{Header: h}, nil
 }
 
-// UserAdd creates a user. The password is hashed here; the log and the replicas
-// see only the hash.
+// UserAdd creates a user with a password, given as text or as a hash. The log and the replicas see only the hash. As in
+// etcd, a request with neither sets the empty password.
 func (s *Service) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb.AuthUserAddResponse, error) {
 	c := &auth.UserAdd{Name: r.Name, NoPassword: r.GetOptions().GetNoPassword()}
 	if err := c.Check(); err != nil {
 		return nil, ToGRPC(err)
 	}
-	if !c.NoPassword {
-		var err error
-		if c.Hash, err = s.passwords.Hash(ctx, r.Password); err != nil {
-			return nil, err
-		}
+	var err error
+	switch {
+	case c.NoPassword:
+	case r.Password == "" && r.HashedPassword != "":
+		c.Hash, err = clientHash(r.HashedPassword)
+	default:
+		c.Hash, err = s.passwords.Hash(ctx, r.Password)
+	}
+	if err != nil {
+		return nil, err
 	}
 	h, err := s.change(ctx, c)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -394,3 +395,37 @@ func TestVerifyOnlyMember(t *testing.T) {
 type verifyOnly struct{ token.Keeper }
 
 func (verifyOnly) Sign(string, uint64) (string, error) { return "", token.ErrVerifyOnly }
+
+// A hash counts only in place of a password, and an unusable hash creates no user.
+func TestUserAddWithHash(t *testing.T) {
+	text, err := bcrypt.GenerateFromPassword([]byte("hashed"), 4)
+	if err != nil {
+		t.Fatal(err)
+	}
+	hash := base64.StdEncoding.EncodeToString(text)
+	for r, want := range map[*pb.AuthUserAddRequest]string{
+		{Name: "u", HashedPassword: hash}:                                                    `["hashed"]`,
+		{Name: "u", HashedPassword: hash, Password: "plain"}:                                 `["plain"]`,
+		{Name: "u", HashedPassword: "%", Password: "plain"}:                                  `["plain"]`,
+		{Name: "u", HashedPassword: hash, Options: &authpb.UserAddOptions{NoPassword: true}}: `[]`,
+		{Name: "u"}: `[""]`,
+	} {
+		s := newTester(t)
+		added, err := s.svc.UserAdd(bg, r)
+		ok(s, added, err)
+		s.authOn()
+		accepted := slices.DeleteFunc([]string{"", "hashed", "plain", hash}, func(password string) bool {
+			_, err := s.svc.Authenticate(bg, &pb.AuthenticateRequest{Name: "u", Password: password})
+			return err != nil
+		})
+		if got := fmt.Sprintf("%q", accepted); got != want {
+			t.Errorf("%v: the passwords %s log in, want %s", r, got, want)
+		}
+	}
+	s := newTester(t)
+	added, err := s.svc.UserAdd(bg, &pb.AuthUserAddRequest{Name: "u", HashedPassword: string(text)}) // not in base64
+	refused(s, added, err, rpctypes.ErrGRPCInvalidAuthMgmt)
+	if s.b.Auth().User("u") != nil {
+		t.Error("the refused user exists")
+	}
+}
