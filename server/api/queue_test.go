@@ -217,3 +217,28 @@ func TestCanceledCampaignDeletesKey(t *testing.T) {
 		t.Errorf("%v, key left: %t", err, s.has("e/2"))
 	}
 }
+
+// A leader key needn't name its lease: the key keeps that lease, and the calls grant no other lease.
+func TestLeaderKeyWithoutLease(t *testing.T) {
+	s := newTester(t)
+	s.leases(1)
+	won, err := s.svc.Campaign(bg, &v3electionpb.CampaignRequest{Name: []byte("e"), Lease: 1, Value: []byte("a")})
+	leader := ok(s, won, err).Leader
+	leader.Lease = 0
+	said, err := s.svc.Proclaim(bg, &v3electionpb.ProclaimRequest{Leader: leader, Value: []byte("b")})
+	ok(s, said, err)
+	current, err := s.svc.Leader(bg, &v3electionpb.LeaderRequest{Name: []byte("e")})
+	if kv := ok(s, current, err).Kv; string(kv.Value) != "b" || kv.Lease != 1 {
+		t.Errorf("the leader is %v, want the value b and the lease 1", kv)
+	}
+	left, err := s.svc.Resign(bg, &v3electionpb.ResignRequest{Leader: leader})
+	ok(s, left, err)
+	for _, leader.Rev = range []int64{leader.Rev, 0} { // a missing key has the create revision 0
+		_, err = s.svc.Proclaim(bg, &v3electionpb.ProclaimRequest{Leader: leader})
+		if status.Convert(err).Message() != "election: not leader" || s.has("e/1") {
+			t.Errorf("proclaimed with revision %d after resigning: %v", leader.Rev, err)
+		}
+	}
+	list, err := s.svc.LeaseLeases(bg, &pb.LeaseLeasesRequest{})
+	s.equal(ok(s, list, err).Leases, []*pb.LeaseStatus{{ID: 1}})
+}
