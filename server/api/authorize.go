@@ -35,12 +35,26 @@ func (s *Service) authorizeAt(ctx context.Context, view *state.View, check func(
 	return check(view, c)
 }
 
-// authorizeWrite checks a command's permission before it is proposed, and returns its caller. The state machine makes
-// the authoritative check; this early check only keeps denied commands out of the log.
+// authorizeWrite checks a command's permission before it is proposed, and returns its caller. For keys and
+// leases, this early check only keeps denied commands out of the log: the state machine makes the authoritative check.
 func (s *Service) authorizeWrite(ctx context.Context, body state.Body) (auth.Caller, error) {
 	markChecked(ctx)
+	switch body.(type) {
+	case *state.CompactRequest, *state.AlarmRequest, auth.Change:
+		return s.confirmAdmin(ctx)
+	}
 	if !s.backend.Auth().Enabled() {
 		return auth.Caller{}, nil
 	}
 	return s.authorizer.require(ctx, func(v *auth.View, c auth.Caller) error { return state.PermitKeys(v, c, body) })
+}
+
+// confirmAdmin is the authoritative check of an administrator's change, and must precede its proposal. Apply doesn't
+// check the caller of a compaction, an alarm or a membership change, and never checks whether an administrator's token is
+// still valid. Members of all releases must agree on each entry, so apply can't begin to do that.
+//
+// The quorum round is needed even while this member has auth off, because the member may not have applied AuthEnable.
+// The change needs a quorum anyway.
+func (s *Service) confirmAdmin(ctx context.Context) (auth.Caller, error) {
+	return s.authorizer.confirm(ctx, checkAdmin)
 }

@@ -116,11 +116,17 @@ func (a authorizer) require(ctx context.Context, check func(*auth.View, auth.Cal
 	if err == nil {
 		return c, nil
 	}
+	return a.confirm(ctx, check)
+}
+
+// confirm returns the caller if check permits it in a linearizable view.
+func (a authorizer) confirm(ctx context.Context, check func(*auth.View, auth.Caller) error) (auth.Caller, error) {
 	newest, err := a.confirmedView(ctx)
 	if err != nil {
 		return auth.Caller{}, err
 	}
-	if c, err = a.caller(ctx, newest.Auth()); err == nil {
+	c, err := a.caller(ctx, newest.Auth())
+	if err == nil {
 		err = check(newest.Auth(), c)
 	}
 	return c, err

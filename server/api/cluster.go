@@ -89,6 +89,9 @@ func (s *Service) changeMembers(ctx context.Context, m replica.MemberChange) ([]
 	if m.ID == 0 {
 		return nil, rpctypes.ErrGRPCMemberNotFound
 	}
+	if _, err := s.confirmAdmin(ctx); err != nil {
+		return nil, ToGRPC(err)
+	}
 	res, err := s.backend.ChangeMember(ctx, m)
 	if err == nil {
 		err = res.Err

@@ -56,13 +56,18 @@ func checkServed(ctx context.Context, t *testing.T, s *Service, request any, wan
 	}
 }
 
-// TestReadsNeedQuorum: without a quorum a request is served only if all its reads are serializable.
+// TestReadsNeedQuorum: without a quorum a request is served only if all its reads are serializable. Comparisons
+// alone can't ask for that.
 func TestReadsNeedQuorum(t *testing.T) {
 	s := NewService(promptBackend{directBackend{newFake(t)}, true})
 	strong, weak := &pb.RangeRequest{Key: []byte("a")}, &pb.RangeRequest{Key: []byte("a"), Serializable: true}
 	type ops = []*pb.RequestOp
+	absent := created([]byte("a"), 0)
 	for request, want := range map[any]bool{
 		weak: true, strong: false,
+		&pb.TxnRequest{}:                true,
+		&pb.TxnRequest{Compare: absent}: false,
+		&pb.TxnRequest{Compare: absent, Failure: ops{rangeOp(weak)}}:               true,
 		&pb.TxnRequest{Success: ops{rangeOp(weak)}}:                                true,
 		&pb.TxnRequest{Success: ops{rangeOp(strong)}}:                              false,
 		&pb.TxnRequest{Success: ops{rangeOp(strong), rangeOp(weak)}}:               false,

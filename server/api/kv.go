@@ -244,12 +244,15 @@ func comparesRanges(r *pb.TxnRequest) bool {
 type readsOfTxn struct {
 	only         bool  // no branch writes
 	nested       bool  // etcd runs a nested transaction like a write
-	serializable bool  // all reads are serializable, and none is nested
+	serializable bool  // all reads are serializable, none is nested, and comparisons don't stand alone
 	revision     int64 // the highest requested revision
 }
 
+// txnReads classifies a transaction. Only a range can ask for a stale result, so a transaction that only compares, such
+// as the check of a lock's owner, is linearizable. etcd serves that transaction from the member's own state.
 func txnReads(r *pb.TxnRequest) readsOfTxn {
-	reads := readsOfTxn{only: true, serializable: true}
+	onlyCompares := len(r.GetCompare()) > 0 && len(r.GetSuccess())+len(r.GetFailure()) == 0
+	reads := readsOfTxn{only: true, serializable: !onlyCompares}
 	for _, ops := range [2][]*pb.RequestOp{r.GetSuccess(), r.GetFailure()} {
 		for _, op := range ops {
 			if inner := op.GetRequestTxn(); inner != nil && txnReads(inner).only {

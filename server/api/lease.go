@@ -109,19 +109,18 @@ func allLeases(v *state.View, c auth.Caller) error {
 	return err
 }
 
-// LeaseLeases lists the leases that this member knows of; like etcd it doesn't
-// ask a quorum.
+// LeaseLeases lists the leases linearizably. etcd lists those that the member knows of.
 func (s *Service) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	view, err := s.backend.View(ctx, true)
+	if err != nil {
+		return nil, ToGRPC(err)
+	}
 	done, err := beginLongRead(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	view, err := s.backend.View(ctx, false)
-	if err != nil {
-		return nil, ToGRPC(err)
-	}
-	if view, err = s.authorizeRead(ctx, view, false, allLeases); err != nil {
+	if view, err = s.authorizeRead(ctx, view, true, allLeases); err != nil {
 		return nil, err
 	}
 	resp := &pb.LeaseLeasesResponse{Header: s.header(view.Revision())}

@@ -26,7 +26,8 @@ const (
 	anyone
 	// users permits authenticated callers.
 	users
-	// admins permits users with the root role.
+	// admins permits users with the root role, by this member's state. A method that changes the cluster also calls
+	// Service.confirmAdmin.
 	admins
 	// byRequest leaves the decision to the method, which must call Service.authorizeRead, Service.propose or another
 	// function that calls markChecked. Otherwise its response is withheld.

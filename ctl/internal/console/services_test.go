@@ -5,10 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
 func TestServices(t *testing.T) {
@@ -123,4 +126,14 @@ func TestLeasesWithKeysComeFirst(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A member without a quorum can't know that there is no lease.
+func TestServicesWithoutQuorum(t *testing.T) {
+	members := servertest.Start(t, 2)
+	s := startConsole(t, false, members.Endpoints(0)[0])
+	ask[serviceView](t, s, "services", fields{})
+	members.Kill(1)
+	s.cluster.flags.Timeout = time.Second
+	wantFailure(t, s, "services", fields{}, kindUnavailable, "has no leader")
 }

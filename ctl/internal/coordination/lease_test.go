@@ -64,3 +64,10 @@ func TestRenewalCountsFromTheRequest(t *testing.T) {
 		t.Errorf("a TTL of %v counts from %v after the request arrived", r.ttl, r.sent-arrived)
 	}
 }
+
+func TestLeaseListNeedsQuorum(t *testing.T) {
+	members := servertest.Start(t, 2)
+	must(members.Client(0).Grant(t.Context(), 600))
+	members.Kill(1)
+	holdfast.Expect(t, "lease list --timeout 1s --endpoints "+members.Addr(0), cli.ExitUnavailable, "quorum")
+}

@@ -44,6 +44,9 @@ var calls = []call{
 	{"KV.DeleteRange", atOnce, func(c *caller) error { return errOf(c.Delete(c.ctx, c.key)) }},
 	{"KV.Txn", atOnce, func(c *caller) error { return errOf(c.Txn(c.ctx).Then(clientv3.OpPut(c.key, "new")).Commit()) }},
 	{"KV.Txn read-only", atOnce, func(c *caller) error { return errOf(c.Txn(c.ctx).Then(clientv3.OpGet(c.key)).Commit()) }},
+	{"KV.Txn compare-only", atOnce, func(c *caller) error {
+		return errOf(c.Txn(c.ctx).If(clientv3.Compare(clientv3.Version(c.key), ">", 0)).Commit())
+	}},
 	// The client would repeat a Range after "no leader" 100 times, and the duration of that measures only the machine.
 	{"KV.Txn read-only require-leader", atOnce, func(c *caller) error { return errOf(c.Txn(c.ctx).Then(clientv3.OpGet(c.key)).Commit()) }},
 	{"KV.Compact", atOnce, func(c *caller) error { return errOf(c.Compact(c.ctx, compactedRevision)) }},

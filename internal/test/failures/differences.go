@@ -69,6 +69,16 @@ var differences = []difference{{
 	"succeeds, although the next leader doesn't know of it",
 	"needs a quorum: the renewal fails, and the client repeats `TimeToLive`",
 }, {
+	noQuorum, `KV.Txn compare-only`, timedOut, `succeeds early`,
+	"a transaction that only compares, without a quorum",
+	"succeeds, with a result that may be stale",
+	"`request timed out`",
+}, {
+	noQuorum, `Lease.LeaseLeases`, `blocks`, `succeeds early`,
+	"the list of leases without a quorum",
+	"succeeds, with a result that may be stale",
+	"blocks, because the client repeats it",
+}, {
 	`stop`, `Lock.Lock waiting|Election.(Campaign waiting|Observe established)`, `Unavailable "server stopped" early`, `\w+ ".*" .*`,
 	"a waiting `Lock`, `Campaign` or `Observe` at a graceful stop",
 	"delays the stop by the request timeout, and loses its connection; with a password the key remains",
