@@ -8,6 +8,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // restTimeout is how long the rest of a body may take to arrive after its stream has ended.
@@ -21,7 +24,7 @@ const restTimeout = 100 * time.Millisecond
 // request, it is read and dropped: the client may still be waiting for answers.
 type streamBody struct {
 	io.ReadCloser
-	endStream context.CancelFunc // ends the stream
+	endStream context.CancelCauseFunc
 	skipOnce  sync.Once
 
 	reading  sync.Mutex // held during a read
@@ -31,12 +34,12 @@ type streamBody struct {
 // newStream returns the request with a context and a body for its stream. The
 // caller calls end when the stream has ended.
 func newStream(w http.ResponseWriter, r *http.Request) (stream *http.Request, end func()) {
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := context.WithCancelCause(r.Context())
 	body := &streamBody{ReadCloser: r.Body, endStream: cancel}
 	stream = r.WithContext(ctx)
 	stream.Body = body
 	return stream, func() {
-		cancel()
+		cancel(nil)
 		if r.ProtoMajor == 1 { // HTTP/2 resets the stream
 			body.finish(w)
 		}
@@ -76,9 +79,26 @@ func (b *streamBody) Read(p []byte) (int, error) {
 	}
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		b.endStream()
+		b.endStream(nil)
 	}
 	return n, err
+}
+
+// invalid handles a request that can't be decoded. grpc-gateway stops decoding, but doesn't tell the client. As in etcd,
+// the stream's earlier requests stay in effect, except that an unknown enum name ends the stream with its error.
+func (b *streamBody) invalid(err error) {
+	if errors.As(err, new(*enumError)) {
+		b.endStream(err)
+	}
+	b.skip()
+}
+
+// refusalOf returns the error with which invalid has ended the stream of ctx, or nil.
+func refusalOf(ctx context.Context) error {
+	if cause := context.Cause(ctx); errors.As(cause, new(*enumError)) {
+		return status.Error(codes.InvalidArgument, cause.Error())
+	}
+	return nil
 }
 
 // skip reads and drops the rest of the body, which ends with the stream at the

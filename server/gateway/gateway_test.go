@@ -283,7 +283,7 @@ func TestChunks(t *testing.T) {
 }
 
 func FuzzJSON(f *testing.F) {
-	for _, body := range []string{`{"key":"aw=="}`, `{}`, "[", nested(3), `{"key":null}`, "\xff", `{"create_request":{"key":"aw=="}}{}`} {
+	for _, body := range []string{`{"key":"aw=="}`, `{}`, "[", nested(3), `{"key":null}`, `{"compare":[{"result":"less","x":[]}]}`, "\xff", `{"create_request":{"key":"aw=="}}{}`} {
 		f.Add("/v3/kv/put", body)
 		f.Add("/v3/kv/txn", body)
 		f.Add("/v3/watch", body)

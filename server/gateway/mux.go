@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb/gw"
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
@@ -28,11 +30,9 @@ func New(conn *Conn) http.Handler {
 	bodyMax := 4 * int64(conn.RequestBytesMax)
 	// As with etcd, a header Grpc-Metadata-NAME sets the metadata NAME, such as token, hasleader or traceparent.
 	mux := runtime.NewServeMux(runtime.WithLegacyHeaderMatching(), runtime.WithMarshalerOption(runtime.MIMEWildcard, &boundedMarshaler{
-		Marshaler: &runtime.HTTPBodyMarshaler{Marshaler: &runtime.JSONPb{
-			MarshalOptions:   protojson.MarshalOptions{UseProtoNames: true},
-			UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: nestingMax},
-		}},
+		Marshaler:      &runtime.HTTPBodyMarshaler{Marshaler: &runtime.JSONPb{MarshalOptions: protojson.MarshalOptions{UseProtoNames: true}}},
 		objectBytesMax: bodyMax,
+		unknownField:   conn.UnknownField,
 	}))
 	// Only handlers that dial use the context.
 	ctx := context.Background()
@@ -69,21 +69,26 @@ func New(conn *Conn) http.Handler {
 	})
 }
 
-// boundedMarshaler limits the size of each JSON object in a request.
+// boundedMarshaler limits the size of each JSON object in a request, and checks the object's names.
 type boundedMarshaler struct {
 	runtime.Marshaler
 	objectBytesMax int64
+	unknownField   func(message, field string)
 }
 
 // NewDecoder implements runtime.Marshaler.
 func (m *boundedMarshaler) NewDecoder(r io.Reader) runtime.Decoder {
 	bounded := &boundedReader{from: r, left: m.objectBytesMax}
-	inner := m.Marshaler.NewDecoder(bounded)
+	objects := json.NewDecoder(bounded)
 	return runtime.DecoderFunc(func(v any) error {
 		bounded.left = m.objectBytesMax
-		err := inner.Decode(v)
+		var text json.RawMessage
+		err := objects.Decode(&text)
+		if err == nil {
+			err = unmarshal(text, v.(proto.Message), m.unknownField)
+		}
 		if body, ok := r.(*streamBody); ok && err != nil && !errors.Is(err, io.EOF) {
-			body.skip() // grpc-gateway stops decoding after an error
+			body.invalid(err)
 		}
 		return err
 	})

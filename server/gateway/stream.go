@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"sync"
@@ -69,6 +70,9 @@ func (c *clientEnd) Header() (metadata.MD, error) {
 	case <-c.ended:
 		return headers(), nil // RecvMsg returns the error
 	case <-c.client.Done():
+		if refusalOf(c.client) != nil {
+			return headers(), nil // RecvMsg returns the refusal
+		}
 		return nil, statusOf(c.client.Err())
 	}
 }
@@ -115,12 +119,9 @@ func (c *clientEnd) RecvMsg(m any) error {
 	case reply := <-c.replies:
 		return c.conn.deliver(reply, m)
 	case <-c.ended:
-		if c.err != nil {
-			return c.err
-		}
-		return io.EOF
+		return cmp.Or(refusalOf(c.client), c.err, io.EOF)
 	case <-c.client.Done():
-		return statusOf(c.client.Err())
+		return cmp.Or(refusalOf(c.client), statusOf(c.client.Err()))
 	}
 }
 

@@ -4,12 +4,14 @@ import (
 	"context"
 	"net/http"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/gateway"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
@@ -38,9 +40,21 @@ func (f *Front) newGateway(svc *api.Service, guard *api.Guard) http.Handler {
 		Stream:          f.stream(guard),
 		Codec:           api.NewCodec(),
 		RequestBytesMax: f.set.MessageBytesMax(),
+		UnknownField:    f.unknownFieldLogger(),
 	}
 	api.Register(conn, svc)
 	return observeJSON(gateway.New(conn))
+}
+
+// unknownFieldLogger returns a function that warns of each unknown field at growing intervals. The client gets no error, so
+// only the log shows that a misspelled field has no effect.
+func (f *Front) unknownFieldLogger() func(message, field string) {
+	var repeats logging.Repeats
+	return func(message, field string) {
+		if times, due := repeats.Due(message+"."+field, time.Now()); due {
+			f.log.Warn("ignored an unknown field of a JSON request: check the client's spelling", "type", message, "field", field, "times", times)
+		}
+	}
 }
 
 // accessFilter runs before any handler, as in etcd. It rewrites old paths,
