@@ -79,8 +79,11 @@ var (
 // Holdfast's doesn't.
 const passwordless = "dan"
 
-// hashOf is what a client may send instead of the password "hashed": bcrypt's text in base64.
-const hashOf = "JDJhJDA0JGdKQWQwYm1seC9qbnpYcVVndmdZOS5iT0t2N0dRUU80Yy5sSmVMYkhCNnc4VDYvRi52Ymhp"
+// hashOf is what a client may send instead of hashedPassword: bcrypt's text in base64.
+const (
+	hashedPassword = "hashed"
+	hashOf         = "JDJhJDA0JGdKQWQwYm1seC9qbnpYcVVndmdZOS5iT0t2N0dRUU80Yy5sSmVMYkhCNnc4VDYvRi52Ymhp"
+)
 
 // ends has one end for each key: if two ranges have the same first key, etcd keeps two permissions where the second
 // should replace the first.
@@ -106,7 +109,7 @@ func (g *AuthGenerator) Next() Step {
 	switch n := g.random.IntN(100); {
 	case n < 8:
 		user := pick(g.Generator, append(slices.Clone(userNames), "root", "root")...)
-		return Login{user, pick(g.Generator, user, user, user, user, "x", "hashed"), g.oneIn(3)}
+		return Login{user, pick(g.Generator, user, user, user, user, "x", "", hashedPassword), g.oneIn(3)}
 	case n < 40:
 		return As{pick(g.Generator, "root", "root", "root", "root", "root", "ann", ""), g.maybeJSON(g.change(), 3)}
 	case n < 48:
@@ -175,12 +178,12 @@ func (g *AuthGenerator) breakRoot() Step {
 		Call{"RoleDelete", &pb.AuthRoleDeleteRequest{Role: "root"}})
 }
 
-// hashed draws requests with a hash instead of a password, or besides one; the hash then counts.
+// hashed draws requests with a hash instead of a password, or besides one; the password then counts.
 func (g *AuthGenerator) hashed() Step {
 	u := g.user()
 	switch g.random.IntN(3) {
 	case 0:
-		return Call{"UserAdd", &pb.AuthUserAddRequest{Name: u, Password: u, HashedPassword: hashOf}}
+		return Call{"UserAdd", &pb.AuthUserAddRequest{Name: u, Password: pick(g.Generator, u, ""), HashedPassword: hashOf}}
 	case 1:
 		return Call{"UserChangePassword", &pb.AuthUserChangePasswordRequest{Name: u, Password: u, HashedPassword: hashOf}}
 	default: // not for root, which most steps log in as

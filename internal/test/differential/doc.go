@@ -25,8 +25,10 @@
 // differ by two seconds plus the duration of the longest step. Lists of keys and leases that etcd builds from Go maps
 // are sorted first. For JSON, the comparison covers the message, HTTP status, content type and structure (field names,
 // order and value types). For a snapshot, it covers what a client verifies in the stream. docs/reference/differences.md lists the
-// known differences, which the generators avoid. The exception is a repeated Lock or Campaign call: Holdfast rewrites
-// its key, so the test adds that write to etcd.
+// known differences, which the generators avoid, with two exceptions. Holdfast rewrites the key of a repeated Lock or
+// Campaign call, so the test adds that write to etcd. And where etcd misreads a request that omits a field, etcd gets a
+// copy that states the field (corrections.go): the order of a limited range with a sort target, the password of a
+// UserAdd with only a hash, and the lease of a Proclaim.
 //
 // Watch responses are compared per watcher, since etcd serves the watchers of a stream in any order. Each stream has a
 // sentinel that watches all keys. Its events show when a change has reached the stream, so the next step never

@@ -30,7 +30,7 @@ func (s JSON) String() string { return "JSON " + s.Call.String() }
 // do returns more than the message: outcome.text holds the status, the content type and the shape of the answer.
 func (s JSON) do(ctx context.Context, t *target) outcome {
 	m := methods[s.Call.Method]
-	o := t.json(ctx, m.json, t.withOwnIDs(s.Call.Request), m.reply(), s.Camel)
+	o := t.json(ctx, m.json, t.ownRequest(s.Call.Request), m.reply(), s.Camel)
 	t.keepLearner(o.message)
 	return o
 }

@@ -24,6 +24,9 @@ const (
 	resync = 250 * time.Millisecond
 )
 
+// etcdName is the name of etcd's target.
+const etcdName = "etcd"
+
 // Pair is one etcd and one Holdfast that get the same steps.
 type Pair struct {
 	etcd, ours *target
@@ -44,7 +47,7 @@ func Start(ctx context.Context, etcdBinary, holdfastBinary, dir string, ca *test
 			return nil, err
 		}
 		p.clusters[i] = c
-		t, err := dial(ctx, []string{"etcd", "holdfast"}[i], c.Endpoints()[0], ca)
+		t, err := dial(ctx, []string{etcdName, "holdfast"}[i], c.Endpoints()[0], ca)
 		if err != nil {
 			p.Stop()
 			return nil, err

@@ -103,12 +103,16 @@ func (g *QueueGenerator) heldKey() []byte {
 	return queueKey(name, g.queueLease())
 }
 
-// leaderKey returns the key of a present or former leader, or none.
+// leaderKey returns the key of a present or former leader, sometimes without its lease, or none.
 func (g *QueueGenerator) leaderKey() *v3electionpb.LeaderKey {
 	if len(g.leaders) == 0 || g.oneIn(12) {
 		return pick(g.Generator, nil, &v3electionpb.LeaderKey{}, &v3electionpb.LeaderKey{Name: []byte("l"), Key: []byte("l/1"), Rev: 1, Lease: 1})
 	}
-	return g.leaders[len(g.leaders)-1-min(g.random.IntN(4), g.random.IntN(len(g.leaders)))]
+	l := g.leaders[len(g.leaders)-1-min(g.random.IntN(4), g.random.IntN(len(g.leaders)))]
+	if g.oneIn(5) {
+		return &v3electionpb.LeaderKey{Name: l.Name, Key: l.Key, Rev: l.Rev}
+	}
+	return l
 }
 
 // Done tells the generator what etcd answered.

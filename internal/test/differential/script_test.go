@@ -95,6 +95,9 @@ func scripts() []Step {
 	for _, ttl := range []int64{0, -1, 1, 2, 3, -1 << 63} {
 		s = append(s, grantAndRevoke(ttl)...)
 	}
+	s = append(s, Call{"UserAdd", &pb.AuthUserAddRequest{Name: "root", HashedPassword: hashOf}},
+		Call{"UserGrantRole", &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}}, Call{"AuthEnable", &pb.AuthEnableRequest{}},
+		Login{User: "root"}, Login{User: "root", Password: hashedPassword}, As{"root", Call{"AuthDisable", &pb.AuthDisableRequest{}}})
 	for i := range 45 {
 		s = append(s, put(fmt.Sprintf("n%02d", i*7%45), fmt.Sprint(i*13%45)))
 	}

@@ -90,7 +90,7 @@ func (t *target) call(ctx context.Context, s Call) outcome {
 	defer cancel()
 	m := methods[s.Method]
 	reply := m.reply()
-	if err := t.conn.Invoke(ctx, m.path, t.withOwnIDs(s.Request), reply); err != nil {
+	if err := t.conn.Invoke(ctx, m.path, t.ownRequest(s.Request), reply); err != nil {
 		return outcome{err: err}
 	}
 	t.keepLearner(reply)
