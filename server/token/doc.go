@@ -27,7 +27,7 @@
 //
 // A JSON Web Token (JWT) is signed by the member that verified the password, and any member can
 // verify it; no member stores it. The token contains the user name and the current auth revision,
-// so the next change to users or roles invalidates it, and clients authenticate again. Members that
+// so after the next change to users or roles it gives no access to keys, and clients authenticate again. Members that
 // have only the public key verify tokens signed by another program.
 //
 // Verification always uses the configured algorithm, regardless of the token's header. A token with
