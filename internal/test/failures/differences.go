@@ -79,6 +79,11 @@ var differences = []difference{{
 	"succeeds, with a result that may be stale",
 	"blocks, because the client repeats it",
 }, {
+	`cut-off-leader`, `Cluster.MemberPromote`, timedOut, `FailedPrecondition "can only promote a learner member which is in sync with leader" early`,
+	"the promotion of a lagging learner, at a leader that has just been cut off",
+	"refused at once",
+	"`request timed out`, because a quorum must first confirm the caller",
+}, {
 	`stop`, `Lock.Lock waiting|Election.(Campaign waiting|Observe established)`, `Unavailable "server stopped" early`, `\w+ ".*" .*`,
 	"a waiting `Lock`, `Campaign` or `Observe` at a graceful stop",
 	"delays the stop by the request timeout, and loses its connection; with a password the key remains",
