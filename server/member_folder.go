@@ -77,10 +77,19 @@ func (s *Server) settleMemberFolder() error {
 			}
 		}
 		if f.HasWAL() {
+			s.warnOutdatedWAL(f)
 			s.warnUnmarked(cmp.Or(f.Mark(1), f.markEarlierImport()))
 		}
 		return nil
 	})
+}
+
+// warnOutdatedWAL must precede the mark of this start, which overwrites the evidence. The start continues, because an
+// operator may have put the older WAL back on purpose.
+func (s *Server) warnOutdatedWAL(f memberFolder) {
+	if text, certain := f.LaterStart(); certain {
+		s.log.Warn("starting on an outdated WAL, so acknowledged writes may be missing", "reason", text)
+	}
 }
 
 // markEarlierImport completes an import into etcd's data directory that a released version made.

@@ -129,8 +129,8 @@
 //   - The interface to a driver: api.go, config.go, defaults.go, open.go, idle.go, inline_events.go.
 //   - The actors: core_actor.go, log_actor.go, apply_actor.go; their messages in events.go and frame.go;
 //     the core's side of each exchange in core_log.go and core_apply.go; clock.go.
-//   - Writes: writes.go, pending.go, backlog.go, policy.go (batching), callers.go, share.go; forward.go and
-//     forward_codec.go.
+//   - Writes: writes.go, request_ids.go, pending.go, backlog.go, policy.go (batching), callers.go, share.go;
+//     forward.go and forward_codec.go.
 //   - Admission: admit.go.
 //   - Reads and watches: reads.go; apply_watch.go, watch_sessions.go.
 //   - Leases: apply_leases.go, renewals.go.
@@ -141,7 +141,7 @@
 //   - Full and slow disks: disk_space.go, full_disk_vote.go, reclaim_log.go; stalled_disk.go.
 //   - Corruption: scrub.go, damage.go, repair.go, rebuild.go.
 //   - Diverged state: state_hash.go, state_origin.go, diverged_state.go.
-//   - Identity: lineage.go, lost_state.go, duplicate_process.go, volumes.go.
+//   - Identity: lineage.go, lost_state.go, duplicate_process.go, volumes.go, abandoned_snapshots.go.
 //   - A stopped member's directory: checkup.go, salvage.go, restore.go, force_new_cluster.go.
 //   - Observation: stats.go, timing.go, replay.go; inspect.go and inspect_load.go for the simulator.
 //
