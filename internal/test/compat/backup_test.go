@@ -24,6 +24,7 @@ func TestArchivesOfReleases(t *testing.T) {
 		{"75b31be2", "31081054822986", keysOf75b31be2},
 		{"1ffe4fa5", "31081054822992", keysOf1ffe4fa5},
 		{"af90b8d3", "31081054822998", keysOfaf90b8d3},
+		{"0c0cedc7", "31081054823004", keysOf0c0cedc7},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			name, dir := filepath.Join("testdata", "archives", c.commit), t.TempDir()
@@ -57,6 +58,7 @@ func TestDataUpgradedByReleases(t *testing.T) {
 		{"75b31be2", 31081054822986, 1303204557, keysOf75b31be2},
 		{"1ffe4fa5", 31081054822992, 4013569723, keysOf1ffe4fa5},
 		{"af90b8d3", 31081054822998, 4070917887, keysOfaf90b8d3},
+		{"0c0cedc7", 31081054823004, 1997103420, keysOf0c0cedc7},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			member := newMember(t)
@@ -83,6 +85,7 @@ var (
 	keysOf75b31be2 = numberedKeys{296, "0.6-c", "sixth"}
 	keysOf1ffe4fa5 = numberedKeys{295, "0.7-c", "0.7"}
 	keysOfaf90b8d3 = numberedKeys{294, "0.8-c", "0.8"}
+	keysOf0c0cedc7 = numberedKeys{293, "0.9-c", "0.9"}
 )
 
 func wantNumberedKeys(t *testing.T, member *proc.Member, want numberedKeys) {

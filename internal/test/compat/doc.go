@@ -13,7 +13,7 @@
 //	methods.txt           gRPC methods
 //	metrics.txt           metrics with types and labels
 //	data/                 a member's data directory from each release, and its expected contents;
-//	                      also a directory that 916dbc68 restored, and four that several releases wrote in turn
+//	                      also a directory that 916dbc68 restored, and five that several releases wrote in turn
 //	archives/             continuous backups whose follower was killed, and their lists of changes
 //	scenarios/            the simulator's scenario files
 //	program/              a program that uses the packages, and is never adapted to them

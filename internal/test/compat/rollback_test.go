@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -39,6 +40,63 @@ func TestReversibleUpgrade(t *testing.T) {
 			wantNothingSetAside(t, m)
 		}
 	})
+}
+
+// TestThreeReleasesAgree mixes the last two releases with the current build under load. Each member is upgraded and
+// rolled back in turn, and applies the requests of the other versions.
+func TestThreeReleasesAgree(t *testing.T) {
+	lastTwo := proc.Releases[len(proc.Releases)-2:]
+	forEachRelease(t, lastTwo[:1], func(t *testing.T, cluster *proc.Cluster, older string) {
+		previous := releasedBinary(t, lastTwo[1])
+		finish := keepWriting(t, cluster, "load")
+		for _, step := range []struct {
+			member int
+			binary string
+		}{
+			{1, previous}, {2, serverBinary}, {0, serverBinary}, {1, serverBinary},
+			{2, previous}, {0, older}, {1, previous},
+		} {
+			restartWith(t, cluster.Members[step.member], step.binary)
+			wantEqualHashes(t, cluster.Members)
+		}
+		written := finish()
+		for _, m := range cluster.Members {
+			if found := countKeys(t, m, "load", written); found != written || written == 0 {
+				t.Errorf("%s has %d of %d acknowledged keys", m.Name, found, written)
+			}
+			wantNothingSetAside(t, m)
+		}
+	})
+}
+
+// wantEqualHashes writes through each member, and compares the members' hashes at the last of those revisions.
+func wantEqualHashes(t *testing.T, members []*proc.Member) {
+	t.Helper()
+	var revision int64
+	for _, m := range members {
+		client := connect(t, m.ClientURL, "", "")
+		eventually(t, func(ctx context.Context) error {
+			put, err := client.Put(ctx, "through/"+m.Name, "v")
+			if err == nil {
+				revision = put.Header.Revision
+			}
+			return err
+		})
+	}
+	hashes := make([]uint32, len(members))
+	for i, m := range members {
+		client := connect(t, m.ClientURL, "", "")
+		eventually(t, func(ctx context.Context) error {
+			got, err := client.HashKV(ctx, m.ClientURL, revision)
+			if err == nil {
+				hashes[i] = got.Hash
+			}
+			return err
+		})
+	}
+	if slices.Min(hashes) != slices.Max(hashes) {
+		t.Fatalf("the hashes at revision %d are %v", revision, hashes)
+	}
 }
 
 // TestRestoredByRelease continues a cluster that release 916dbc68 restored. That release counted

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// releasedPaths are the pages that releases 0.1 to 0.8 name in help texts, messages, generated files, scenarios and
+// releasedPaths are the pages that releases 0.1 to 0.9 name in help texts, messages, generated files, scenarios and
 // deployment files. Each has the heading of the subject that a reader expects there.
 var releasedPaths = map[string]string{
 	"docs/archive.md":           "# Continuous backup",

@@ -72,7 +72,7 @@ func install(program, path string) error {
 var ErrNoCommit = errors.New("proc: the commit is not in this clone")
 
 // Releases lists the released commits, oldest first.
-var Releases = []string{"7d82ccf", "7399a92", "916dbc68", "406f07d2", "302dcab5", "75b31be2", "1ffe4fa5", "af90b8d3"}
+var Releases = []string{"7d82ccf", "7399a92", "916dbc68", "406f07d2", "302dcab5", "75b31be2", "1ffe4fa5", "af90b8d3", "0c0cedc7"}
 
 // Released returns the path of Holdfast as it was at a commit, which must be given by its hash.
 func Released(ctx context.Context, commit string) (string, error) {
