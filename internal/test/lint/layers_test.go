@@ -25,6 +25,8 @@ var upward = map[string]rule{
 	"internal/testbed/authmodel": {[]string{"server/auth"}, "an oracle for the tests of server/auth and for sim; it shares only types with server/auth"},
 	"internal/member/batching":   {[]string{"raft", "wal", "server/batch"}, "server, sim and bench all use it, and only server could import server/internal"},
 	"internal/member/feed":       {[]string{"raft"}, "server and ctl both use it, and ctl can't import server/internal"},
+	"internal/member/fork":       {[]string{"raft", "wal", "snapshot"}, "server/replica and recovery both use it, and recovery can't import server/internal"},
+	"internal/member/asidedir":   {[]string{"vfs"}, "server/replica and recovery both use it, and recovery can't import server/internal"},
 	"internal/member/setaside":   {[]string{"wal"}, "server and ctl both use it, and ctl can't import server/internal"},
 }
 

@@ -9,7 +9,7 @@ import (
 // omitted matches the examples that don't run.
 var omitted = regexp.MustCompile(strings.Join([]string{
 	// These commands measure, compile or search for minutes, and a seed gives the same run only within one build.
-	`holdfast (bench|torture|explore|lab (grade|explore|trace)|sim (--|init|shrink|replay|sweep|search|operators))`,
+	`holdfast (bench|crashtest|torture|explore|lab (grade|explore|trace)|sim (--|init|shrink|replay|sweep|search|operators))`,
 	// These examples need DNS, or a server that another example has started.
 	`example\.com|https://|--endpoints 127\.0\.0\.1:23790`,
 	// These examples listen on the cluster's addresses, or on fixed ports.
