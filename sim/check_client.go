@@ -37,6 +37,10 @@ func (w *World) checkWriteResult(o *op, got *state.Result) {
 	if out == nil || !out.applied {
 		w.unsafe("R10 acknowledged writes are in the log", uint8(o.node.id), "%s (%+v) is acknowledged at revision %d, but no committed entry holds it", o.text(), id, got.Revision)
 	}
+	// The ID alone proves nothing: another process of the member may have used that ID.
+	if out.content != (commandContent{o.caller.Name, string(state.AppendBody(nil, o.body))}) || out.at < o.arrived {
+		w.unsafe("R10 an ID names one request", uint8(o.node.id), "%s (%+v) is acknowledged with the result of another request, at index %d", o.text(), id, out.index)
+	}
 	if permissionError(got.Err) {
 		w.count.add("writes denied")
 	}
@@ -102,7 +106,7 @@ func (c *client) checkSession(o *op) {
 	c.heard = o.revision
 }
 
-// checkRefusals checks, against the complete committed log, that no refused write was applied and that
+// checkRefusals checks, against the committed log, that no refused write was applied and that
 // no write was applied twice (property R10).
 func (w *World) checkRefusals() {
 	times := w.oracle.model.TimesPut()

@@ -227,16 +227,20 @@ func (ck *nodeChecker) endIfResumed(found raft.Lineage) {
 	w.endForked("n%d continues alone, because reverted disks have left no quorum", n.id)
 }
 
-// endForked ends a run at an unavoidable fork. A scenario then fails, because its remaining expectations can't be
-// checked. Under the sync policy "none" a fork is an expected outcome, so the scenario fails only if it has an
-// unmet expectation.
+// endForked ends a run at an unavoidable fork. The fork excuses nothing that clients saw before it, so the refusals and
+// the history are checked first. A scenario then fails, because its remaining expectations can't be checked. Under the
+// sync policy "none" a fork is an expected outcome, so the scenario fails only if it has an unmet expectation.
 func (w *World) endForked(format string, args ...any) {
 	w.fork = fmt.Sprintf(format, args...)
 	w.count.add(CountForks)
 	w.trace.line(w.now, eventCheck, 0, "unavoidable fork: %s", w.fork)
-	if w.plan.unsynced() {
+	w.checkRefusals()
+	w.checkClientHistory()
+	switch {
+	case w.failure != nil:
+	case w.plan.unsynced():
 		w.checkNoOpenExpectation()
-	} else if !w.plan.Drawn && w.phase <= PhaseChaos {
+	case !w.plan.Drawn && w.phase <= PhaseChaos:
 		w.fail(Stuck, scenarioCheck, 0, "the scenario ends at an unavoidable fork: %s", w.fork)
 	}
 	panic(stopRun{})

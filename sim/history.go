@@ -49,6 +49,12 @@ func (w *World) neverApplied(o *op) bool {
 // countUndecided is the name of the counter for linearizability searches that timed out.
 const countUndecided = "searches without an answer"
 
+// checkClientHistory records and checks the history of a run that ends.
+func (w *World) checkClientHistory() {
+	w.clientHistory = w.history()
+	w.checkHistory(w.clientHistory, w.porcupine)
+}
+
 // checkHistory checks C1, C2 and W1–W9 again, with package linearizability. It always checks the order given by the
 // revisions (the witness), real-time order and watches. If porcupine is set, it also runs Porcupine's searches.
 func (w *World) checkHistory(h *linearizability.History, porcupine bool) {

@@ -49,10 +49,17 @@ type committedConfig struct {
 // outcome is the model's result for one request.
 type outcome struct {
 	index   raft.Index
-	applied bool // false if the request was rejected as duplicate or ambiguous
+	content commandContent // zero for a membership change
+	applied bool           // false if the request was rejected as duplicate or ambiguous
 	times   int
 	result  state.Result
 	at      int64 // when the request was first applied, µs
+}
+
+// commandContent is what a request asks for. Every copy of the request in the log must have the same content.
+type commandContent struct {
+	user string // without the auth revision, which a leader may raise
+	body string
 }
 
 func newOracle(w *World) *oracle {
@@ -138,10 +145,13 @@ func (o *oracle) command(e *raft.Entry, c *state.Encoded, body state.Body) {
 		o.w.load.leases.internal(e.ID(), body, &r)
 		return
 	}
-	out := o.outcomes[c.ID]
+	out, content := o.outcomes[c.ID], commandContent{c.Caller.Name, string(c.Body)}
 	if out == nil {
-		out = &outcome{index: e.Index, at: o.w.now}
+		out = &outcome{index: e.Index, content: content, at: o.w.now}
 		o.outcomes[c.ID] = out
+	}
+	if out.content != content {
+		o.w.unsafe("R10 an ID names one request", 0, "request %+v at %v differs from the request with that ID at index %d", c.ID, e.ID(), out.index)
 	}
 	out.times++
 	if !o.markSeen(c.ID) {

@@ -161,8 +161,7 @@ func (w *World) runAndJudge(o Options) (r Result) {
 		w.plan.Print(o.Trace)
 	}
 	w.run(o)
-	w.clientHistory = w.history()
-	w.checkHistory(w.clientHistory, o.Porcupine)
+	w.checkClientHistory()
 	return r
 }
 
