@@ -109,9 +109,12 @@ func (n *Node) rejectAppend(m *Message) {
 }
 
 // onHeartbeat processes a heartbeat from the leader: it resets the election timer, advances the commit index,
-// and responds with the heartbeat's round number. The leader never sends a commit index beyond the entries
-// that this member has acknowledged, so no log consistency check is needed. The response uses the Reject
-// field to report that this member's disk is nearly full (disk_space.go).
+// and responds with the heartbeat's round number. The response uses the Reject field to report that this
+// member's disk is nearly full (disk_space.go).
+//
+// The leader never sends a commit index beyond the entries that this member has acknowledged. But a rolled-back disk
+// may hold other entries at those indexes. The commit index therefore counts only if this log ends in the leader's
+// term, which makes it a prefix of the leader's log (Log Matching). Until then, AppendEntries carries the commit index.
 func (n *Node) onHeartbeat(m *Message) {
 	if m.Commit > n.log.last() {
 		n.drop(m, ReasonMalformed)
@@ -121,6 +124,8 @@ func (n *Node) onHeartbeat(m *Message) {
 		return
 	}
 	n.othersHaveRoom = m.Reject
-	n.advanceCommit(m.Commit)
+	if n.log.end().Term == m.Term {
+		n.advanceCommit(m.Commit)
+	}
 	n.sendInTerm(Message{Type: HeartbeatReply, To: m.From, Round: m.Round, Reject: n.noRoom})
 }

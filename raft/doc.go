@@ -191,7 +191,8 @@
 //
 //   - Heartbeats are separate messages, not empty AppendEntries. They carry the
 //     read round, their responses do not wait for entries to be synced, and their
-//     commit index is capped at the follower's match index.
+//     commit index is capped at the follower's match index. A follower uses that
+//     index only if its log ends in the leader's term.
 //   - Messages are one-way, not RPCs, so an acknowledgement names its match index and a
 //     rejection names the rejected entry. Responses that depend on a write are returned
 //     with it (Persist.After), and the driver sends them when the write is durable.

@@ -74,7 +74,7 @@ var raftMutants = []mutant{
 	}, harmless: "No stale entry follows an accepted message. The leader never probes below the last entry that both logs share, so the first message accepted in a term starts there. That message carries at least one entry (the leader's no-op comes later), which truncates any conflicting suffix. A reverted disk, which could break this argument, is fenced."},
 	{id: "13b", name: "a heartbeat carries a commit index beyond the member's log", edits: []edit{
 		{"raft/heartbeat.go", "	commit := min(p.match, n.log.commit)", "	commit := n.log.commit"},
-		{"raft/append.go", "	n.advanceCommit(m.Commit)\n", "	n.advanceCommit(min(m.Commit, n.log.last()))\n"},
+		{"raft/append.go", "	if n.log.end().Term == m.Term {\n		n.advanceCommit(m.Commit)\n	}\n", "	n.advanceCommit(min(m.Commit, n.log.last()))\n"},
 		{"raft/append.go", "	if m.Commit > n.log.last() {\n		n.drop(m, ReasonMalformed)\n		return\n	}\n", ""},
 	}},
 	{id: "14", name: "a candidate ignores a leader of its own term", edits: []edit{

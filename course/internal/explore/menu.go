@@ -56,6 +56,7 @@ var menu = []struct {
 		{"old-disk", "A disk is reverted to an old copy"},
 		{"old-disk-of-old-voters", "A reverted disk lists replaced voters"},
 		{"old-disk-request-ids", "A reverted disk repeats a boot number"},
+		{"old-disk-heartbeat", "A reverted disk holds uncommitted entries"},
 		{"old-leader", "The leader's disk is reverted"},
 		{"wedge", "An election after a missed rejoin"},
 	}},
