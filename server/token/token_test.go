@@ -278,6 +278,7 @@ func TestJWTClaims(t *testing.T) {
 	}{
 		"etcd's":                      {jwt.MapClaims{"username": "bob", "revision": since}, nil},
 		"more than needed":            {jwt.MapClaims{"username": "bob", "revision": since, "x": []int{1}}, nil},
+		"from before a restore":       {jwt.MapClaims{"username": "bob", "revision": a.Revision() + 5}, nil}, // a limit in docs/tls.md
 		"no user":                     {jwt.MapClaims{"revision": since}, auth.ErrInvalidToken},
 		"user is a number":            {jwt.MapClaims{"username": 1, "revision": since}, auth.ErrInvalidToken},
 		"user is null":                {jwt.MapClaims{"username": nil, "revision": since}, auth.ErrInvalidToken},

@@ -17,21 +17,33 @@ var (
 // TestTourMatchesSource checks that each linked name in docs/lab/tour.md is declared in the file that it links to, and
 // that each excerpt occurs in the file named on its first line.
 func TestTourMatchesSource(t *testing.T) {
-	tour, p := readProject(t, "docs/lab/tour.md"), readTree(t)
-	links, excerpts := linkedName.FindAllStringSubmatch(tour, -1), goBlock.FindAllStringSubmatch(tour, -1)
-	if len(links) < 50 || len(excerpts) < 5 {
-		t.Fatalf("found only %d links and %d excerpts: the patterns no longer match", len(links), len(excerpts))
-	}
-	for _, m := range links {
-		if file := path.Join("docs/lab", m[2]); !p.declared[file][m[1]] {
-			t.Errorf("docs/lab/tour.md: %s does not declare %s", file, m[1])
-		}
+	checkLinkedNames(t, "docs/lab/tour.md", 50)
+	excerpts := goBlock.FindAllStringSubmatch(readProject(t, "docs/lab/tour.md"), -1)
+	if len(excerpts) < 5 {
+		t.Fatalf("found only %d excerpts: the pattern no longer matches", len(excerpts))
 	}
 	for _, m := range excerpts {
 		first, excerpt, _ := strings.Cut(m[1], "\n")
 		file := strings.TrimPrefix(strings.TrimSpace(first), "// ")
 		if err := findExcerpt(readProject(t, file), excerpt); err != nil {
 			t.Errorf("docs/lab/tour.md: excerpt of %s: %v", file, err)
+		}
+	}
+}
+
+func TestSafetyArgumentMatchesSource(t *testing.T) { checkLinkedNames(t, "docs/lab/safety.md", 30) }
+
+// checkLinkedNames checks that a page has at least the given number of linked names, each declared in the file that it links to.
+func checkLinkedNames(t *testing.T, page string, least int) {
+	t.Helper()
+	links := linkedName.FindAllStringSubmatch(readProject(t, page), -1)
+	if len(links) < least {
+		t.Fatalf("%s has only %d linked names: the pattern no longer matches", page, len(links))
+	}
+	declared := readTree(t).declared
+	for _, m := range links {
+		if file := path.Join(path.Dir(page), m[2]); !declared[file][m[1]] {
+			t.Errorf("%s: %s does not declare %s", page, file, m[1])
 		}
 	}
 }
