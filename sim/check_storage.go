@@ -147,19 +147,26 @@ func (o *shadow) matches(node *raft.Node, found raft.Status) bool {
 
 // afterInstallation reports whether the recovery of r has finished an interrupted snapshot installation
 // (docs/reference/log-format.md, recovery steps 9 and 10), and returns the resulting durable state. The sign is an empty
-// log that starts right after the member's snapshot, beyond the last entry that the simulator saw become durable. A
-// snapshot from a later term advances the term and clears the vote.
+// log that starts right after the member's snapshot, beyond the last entry that the simulator saw become durable. The
+// term and vote are those of a possible outcome of the crash. A snapshot from a later term advances the term and clears
+// the vote.
 func (ck *nodeChecker) afterInstallation(r *replica.Replica, found raft.Status) (after shadow, installed bool) {
 	applied := raft.Index(stateOf(r).AppliedIndex())
 	log := ck.n.w.oracle.log
 	if found.Last != applied || found.First != found.Last+1 || applied <= ck.shadow.last() || int(applied) > len(log) {
 		return shadow{}, false
 	}
-	last, hard := raft.EntryID{Index: applied, Term: log[applied-1].term}, ck.shadow.hard
-	if last.Term > hard.Term {
-		hard.Term, hard.Vote = last.Term, 0
+	last := raft.EntryID{Index: applied, Term: log[applied-1].term}
+	for _, o := range ck.shadow.outcomes(ck.n.w.plan.splitsWrites()) {
+		hard := o.hard
+		if last.Term > hard.Term {
+			hard.Term, hard.Vote = last.Term, 0
+		}
+		if applied > o.last() && found.Term == hard.Term && found.Vote == hard.Vote {
+			return shadow{base: last, hard: hard}, true
+		}
 	}
-	return shadow{base: last, hard: hard}, found.Term == hard.Term && found.Vote == hard.Vote
+	return shadow{}, false
 }
 
 // superHeld returns the version number of the newest durable superblock (the WAL's metadata file), for

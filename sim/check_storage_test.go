@@ -49,6 +49,36 @@ expect caught-up 3
 `)
 }
 
+// Member 3 is killed during the sync of its vote, and recovers from its own snapshot as above. S1 must accept that vote,
+// although its sync never returned.
+func TestOwnSnapshotWithUnfinishedVoteIsNoLoss(t *testing.T) {
+	wantScenarioPasses(t, `
+set Replica.SnapshotLogBytesMin 131072
+set Raft.MessageBytesMax 1048576
+set Raft.InflightBytesMax 4194304
+expect leader
+transfer leader 1
+expect leader 1
+put a 1
+wait 100ms
+put a 2
+wait 100ms
+hangsync 3
+transfer 1 2
+expect leader 2
+put b x repeat 50000
+put c x repeat 50000
+put d x repeat 50000
+wait 1s
+expect snapshots 3 9 within 1ms
+kill 3
+rot 3 payload bit
+start 3
+expect count damage-tolerated-at-a-start >= 1 within 1ms
+expect caught-up 3
+`)
+}
+
 // Member 1's log ends with 10@2, which never committed. Member 1 is killed while it resets the log to the snapshot 10@3,
 // and the reset survives. The checks must tell the two logs apart, although both end at index 10.
 func TestResetAtSameIndexIsNoMismatch(t *testing.T) {
