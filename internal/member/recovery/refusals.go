@@ -140,9 +140,7 @@ func (c *contact) replacedDiskOf(st *raft.Status) bool {
 		return false
 	}
 	newer, committed := c.hello.Config > st.Config.At.Index, c.hello.Config <= c.history.Commit.Index
-	return newer && committed && slices.ContainsFunc(c.history.Bound, func(d Disk) bool {
-		return d.Member == st.ID && d.Incarnation != st.Incarnation
-	})
+	return newer && committed && c.history.listsOtherDisk(st)
 }
 
 // suspendBootstrap keeps a member with an empty log from bootstrapping a cluster while any peer may have data. The
