@@ -146,7 +146,7 @@ var figures = []figure{
 		blocks:  []renderer{conformanceResult},
 	}, {
 		name: "sim", page: "sim/README.md", takes: "20 min",
-		command: holdfast + `sim --seeds 1..5000 -o json --report "$OUT"`,
+		command: holdfast + `sim --seeds "${SEEDS:-1..5000}" -o json --report "$OUT"`,
 		blocks:  []renderer{simResult},
 	}, {
 		name: "sim-coverage", page: "sim/MAINTAINING.md", takes: "3 min",

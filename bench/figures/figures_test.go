@@ -37,9 +37,9 @@ var samples = map[string][]string{
 	"bounds": {"| values of 2,000 bytes | 16 | 1 | 137 | 137 | 160 | – | 119 | 284 | 80 | 1088 |\n" +
 		"| values of 1 MB | 16 | 3 | 118 | 121 | 144 | 172 | 150 | 284 | 606 | 1088 |"},
 	"bystanders":   {"| 5005, 189 failed, lease lost |", "| 2 txns/s", "in 1 of 3 activities."},
-	"differential": {"No response differed in 422 requests."},
+	"differential": {"No response differed in 422 requests, with the seeds `1..1`."},
 	"conformance":  {"Of 119 cases, 119 passed, 0 failed and 0 were skipped."},
-	"sim":          {"All 2 seeds passed, in 0.1 simulated hours. 0 of them"},
+	"sim":          {"All 2 seeds of `1..2` passed, in 0.1 simulated hours. 0 of them"},
 	"sim-coverage": {"| 2588 | 60.6% |", "4 of the 72 calls"},
 	"operators":    {"All 87 sequences passed: 8 `refounded`, 3 `forked`, 0 `truncated` and 0 `undetected`."},
 	"torture":      {"211 operations were acknowledged across 2 elections"},

@@ -17,7 +17,9 @@ func grouped(n int) string {
 
 func differentialResult(o *output) string {
 	o.match(`^--- PASS: TestRandomStepsAgree `)
-	return fmt.Sprintf("No response differed in %s requests.", grouped(int(o.number(o.match(`^(\d+) requests$`)[0]))))
+	requests := int(o.number(o.match(`^(\d+) requests$`)[0]))
+	runs := o.matches(`^=== RUN +TestRandomStepsAgree/\w+/(\d+)$`)
+	return fmt.Sprintf("No response differed in %s requests, with the seeds `%s..%s`.", grouped(requests), runs[0][0], runs[len(runs)-1][0])
 }
 
 func conformanceResult(o *output) string {
@@ -48,14 +50,17 @@ func simResult(o *output) string {
 		Seconds float64 `json:"simulated_seconds"`
 	}](o)
 	seconds, forks := 0.0, 0
+	first, last := runs[0].Seed, runs[0].Seed
 	for _, r := range runs {
 		o.require(r.Verdict == "passed", "the verdict of seed %d is %q", r.Seed, r.Verdict)
+		first, last = min(first, r.Seed), max(last, r.Seed)
 		seconds += r.Seconds
 		if r.Fork != "" {
 			forks++
 		}
 	}
-	return fmt.Sprintf("All %s seeds passed, in %.1f simulated hours. %d of them stopped at an unavoidable fork.", grouped(len(runs)), seconds/3600, forks)
+	return fmt.Sprintf("All %s seeds of `%d..%d` passed, in %.1f simulated hours. %d of them stopped at an unavoidable fork.",
+		grouped(len(runs)), first, last, seconds/3600, forks)
 }
 
 // operatorCampaign is the output of `holdfast sim operators -o json`.

@@ -18,12 +18,15 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-var queueSeeds = flag.Int("queue-seeds", 100, "number of seeds for the tests of locks and elections under faults")
+var (
+	queueSeeds     = flag.Int("queue-seeds", 100, "number of seeds for the tests of locks and elections under faults")
+	firstQueueSeed = flag.Int("queue-seed", 1, "the first of those seeds")
+)
 
 // forQueueSeeds runs a test for each seed. A seed determines the random choices, but not the order of
 // goroutines that wake at the same instant, so a failure may need -count to recur.
 func forQueueSeeds(t *testing.T, test func(*faultyCluster)) {
-	for seed := 1; seed <= *queueSeeds; seed++ {
+	for seed := *firstQueueSeed; seed < *firstQueueSeed+*queueSeeds; seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(newFaultyCluster(t, uint64(seed))) })
 		})

@@ -6,6 +6,9 @@ type check struct {
 	name    string
 	subject string // a change to these parts calls for the check
 	command string // a Bash script that runs in the root of the checkout; the default is "make NAME"
+	// seeds is the number of seeds that the command runs: at most blockSeeds, or openEnded. The command gets the first seed
+	// in $SEED, and unless it is openEnded, the range in $SEEDS and the number in $CASES. make takes its parameters from there.
+	seeds uint64
 	// needs must include each condition without which the command skips its tests and succeeds.
 	needs []need
 }
@@ -57,7 +60,10 @@ const figure = "make figures AGAIN=1 FIGURES="
 var checks = []check{
 	{name: "workflow", subject: "the hosted workflow", command: "actionlint", needs: []need{{"actionlint (a Go module, and in conda-forge)", "command -v actionlint"}}},
 	{name: "lint", subject: "any module"},
-	{name: "queue-seeds", subject: "locks, elections", command: "go test -count=1 -timeout 0 ./server/api -run QueueSeeds -queue-seeds 2000"},
+	{
+		name: "queue-seeds", subject: "locks, elections", seeds: 2000,
+		command: "go test -count=1 -timeout 0 ./server/api -run QueueSeeds -queue-seed $SEED -queue-seeds $CASES",
+	},
 	{name: "auth-fuzz", subject: "permissions"},
 	{name: "clients", subject: api, needs: []need{maven, node, python}},
 	{name: "examples", subject: "examples, the manual's commands", needs: []need{maven, node, python, program("curl"), program("jq"), history}},
@@ -72,19 +78,19 @@ var checks = []check{
 		name: "durations", subject: "how a member stops, expires leases or handles a full disk",
 		command: "go test -p 1 -run '^$' -bench 'Stop|LeaseExpiry|FullDisk' -benchtime 8x ./server ./internal/test/{e2e,diskfaults}",
 	},
-	{name: "sim", subject: engine, command: figure + "sim"},
-	{name: "sim-sites", subject: engine, command: "make build && bin/holdfast sim --seeds 1..5000 --faults sites"},
+	{name: "sim", subject: engine, seeds: 5000, command: figure + "sim"},
+	{name: "sim-sites", subject: engine, seeds: 5000, command: "make build && bin/holdfast sim --seeds $SEEDS --faults sites"},
 	{
-		name: "sim-operators", subject: engine,
-		command: figure + "operators; bin/holdfast sim operators --seeds 1..5000",
+		name: "sim-operators", subject: engine, seeds: 5000,
+		command: figure + "operators; bin/holdfast sim operators --seeds $SEEDS",
 	},
 	{
-		name: "sim-networks", subject: peers,
-		command: figure + "networks; bin/holdfast sim operators --networks --seeds 1..5000",
+		name: "sim-networks", subject: peers, seeds: 5000,
+		command: figure + "networks; bin/holdfast sim operators --networks --seeds $SEEDS",
 	},
 	{name: "crash-points", subject: engine, command: "go test -count=1 -timeout 0 ./sim -run TestEveryCrashPoint -args -every-op"},
 	{name: "search", subject: "raft, sim search", command: figure + "search"},
-	{name: "admission", subject: "how requests wait, the cost of an operation", command: "make admission CASES=2000"},
+	{name: "admission", subject: "how requests wait, the cost of an operation", seeds: 2000},
 	{name: "torture", subject: engine + ", " + peers},
 	{name: "torture-tls", subject: "TLS, the manual's procedures"},
 	{name: "disk-faults", subject: engine},
@@ -96,8 +102,8 @@ var checks = []check{
 	{name: "conformance", subject: api, command: figure + "conformance"},
 	{name: "conformance-e2e", subject: "flags, the process", command: "make conformance CONFORMANCE='-suite e2e'"},
 	{name: "conformance-proxy", subject: "grpc-proxy", command: figure + "conformance-proxy"},
-	{name: "differential", subject: api, command: figure + "differential"},
-	{name: "differential-tls", subject: api, command: "make differential TLS=1"},
+	{name: "differential", subject: api, seeds: openEnded, command: figure + "differential"},
+	{name: "differential-tls", subject: api, seeds: openEnded, command: "make differential TLS=1"},
 	{name: "applications", subject: api, needs: []need{linux, maven, node, python}},
 	{name: "failures", subject: api, needs: []need{linux, history, strace}},
 	{name: "sick-members", subject: "readiness, disk faults, the proxies", needs: []need{linux, maven, strace, program("prlimit")}},

@@ -63,13 +63,14 @@ func (s *session) missing(c check) (names []string) {
 func (c check) logFile() string { return workDir + "/" + c.name + ".log" }
 
 // execute runs a check, with its output in its log file. failure is the check's verdict. With err, there is no verdict.
-func (s *session) execute(ctx context.Context, c check) (failure, err error) {
+func (s *session) execute(ctx context.Context, c check, seeds seedRange) (failure, err error) {
 	log, err := os.Create(c.logFile())
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
 	cmd := s.bash(c.script())
+	cmd.Env = slices.Concat(cmd.Env, seeds.variables())
 	cmd.Stdout, cmd.Stderr = log, log
 
 	limited, cancel := context.WithTimeout(ctx, checkTimeMax)

@@ -139,13 +139,15 @@ func (s *session) runOne(ctx context.Context, c check) error {
 	if ctx.Err() != nil {
 		return errInterrupted
 	}
-	commit, err := s.cleanCommit()
+	head, err := s.cleanCommit()
 	if err != nil {
 		return err
 	}
-	s.say(c, "running %s, with output in %s", c.script(), c.logFile())
+	commit := s.commitFor(c, head)
+	seeds := c.seedsAt(commit)
+	s.say(c, "running %s, with output in %s", strings.Join(append(seeds.variables(), c.script()), " "), c.logFile())
 	began := time.Now()
-	failure, err := s.execute(ctx, c)
+	failure, err := s.execute(ctx, c, seeds)
 	if err != nil {
 		return err
 	}
@@ -158,10 +160,10 @@ func (s *session) runOne(ctx context.Context, c check) error {
 		return fmt.Errorf("the files changed during %s, so its result was not saved; see git status, and use a checkout that nobody edits", c.name)
 	}
 	if failure != nil {
-		s.table.setResult(c, failedPrefix+commit)
+		s.table.setResult(c, failureResult(commit, seeds))
 	} else {
 		s.say(c, "passed after %v", took)
-		s.table[c.name] = record{commit: commit, date: time.Now().UTC().Format(dateLayout), took: took.String(), result: passed}
+		s.table[c.name] = record{commit: commit, date: time.Now().UTC().Format(dateLayout), took: took.String(), seeds: seeds.String(), result: passed}
 	}
 	return s.table.save(s.all)
 }

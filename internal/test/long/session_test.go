@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -71,8 +72,8 @@ func expectRow(t *testing.T, name, lastPass, result string) {
 func TestOldestPassRunsFirst(t *testing.T) {
 	enterRepository(t)
 	shell(t, "cat >"+tableFile+` <<END
-| recent | 0123456789ab | 2026-12-30 10:00 | 1s | passed | |
-| old | 0123456789ab | 2026-11-30 12:00 | 1s | passed | |
+| recent | 0123456789ab | 2026-12-30 10:00 | 1s | | passed | |
+| old | 0123456789ab | 2026-11-30 12:00 | 1s | | passed | |
 END`)
 	all := []check{fake("recent", ""), fake("old", ""), fake("new", "")}
 	expectRun(t, session{all: all}, "new old recent", "")
@@ -192,6 +193,58 @@ func TestParametersDoNotReachChecks(t *testing.T) {
 	t.Setenv("MAKEFLAGS", "i -- SEEDS=2")
 	t.Setenv("HOLDFAST_BIN", "bin/etcd")
 	expectRun(t, session{all: []check{fake("a", `[ -z "$SEEDS$MAKEFLAGS$HOLDFAST_BIN" ]`)}}, "a", "")
+}
+
+// seedsOfLastRun returns the range that a check has noted in bin/seeds, after comparing the three variables.
+func seedsOfLastRun(t *testing.T, count int) string {
+	t.Helper()
+	var seed, first, last, cases int
+	noted := shell(t, "cat bin/seeds")
+	if _, err := fmt.Sscanf(noted, "%d %d..%d %d", &seed, &first, &last, &cases); err != nil {
+		t.Fatalf("%q: %v", noted, err)
+	}
+	if seed != first || last-first+1 != count || cases != count || first <= 1_000_000 {
+		t.Fatalf("the check got %q; want %d seeds above a million", noted, count)
+	}
+	return strings.Fields(noted)[1]
+}
+
+func TestSeedsFollowTheCommit(t *testing.T) {
+	first := enterRepository(t)
+	t.Setenv("SEEDS", "1..2")
+	c := fake("a", "echo $SEED $SEEDS $CASES >bin/seeds; [ ! -e bug ]")
+	c.seeds = 5000
+	s := session{all: []check{c}, again: true}
+	expectRun(t, s, "a", "")
+	passing := seedsOfLastRun(t, 5000)
+	expectRow(t, "a", first, passing+" | passed")
+	expectRun(t, s, "a", "")
+	if again := seedsOfLastRun(t, 5000); again != passing {
+		t.Errorf("one commit has the seeds %s and %s", passing, again)
+	}
+
+	shell(t, "touch bug")
+	second := commit(t)
+	failing := c.seedsAt(second).String()
+	for range 2 {
+		expectRun(t, s, "a", "a failed")
+		if got := seedsOfLastRun(t, 5000); got != failing {
+			t.Errorf("the check ran the seeds %s; want %s", got, failing)
+		}
+		expectRow(t, "a", first, passing+" | failed at "+second+" with seeds "+failing)
+		shell(t, "git add -A; git -c user.name=test -c user.email=test@example.com commit -qm table --allow-empty")
+	}
+}
+
+func TestCommitsHaveDifferentSeeds(t *testing.T) {
+	c := check{seeds: openEnded}
+	seen := map[string]bool{}
+	for i := range 100 {
+		seen[c.seedsAt(fmt.Sprintf("%012x", i)).String()] = true
+	}
+	if len(seen) < 99 {
+		t.Errorf("100 commits have only %d ranges", len(seen))
+	}
 }
 
 func TestBadInput(t *testing.T) {

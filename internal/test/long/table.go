@@ -22,18 +22,20 @@ const (
 	notRun       = "not run"
 	passed       = "passed"
 	failedPrefix = "failed at "
+	seedsPrefix  = " with seeds "
 
 	dateLayout = "2006-01-02 15:04" // sorts as text
 )
 
-var columns = []string{"check", "last pass", "date (UTC)", "took", "last result", "run after a change to"}
+var columns = []string{"check", "last pass", "date (UTC)", "took", "seeds", "last result", "run after a change to"}
 
-// record is a check's row. The first three fields describe the last pass, and are empty if no pass is recorded.
+// record is a check's row. The first four fields describe the last pass, and are empty if no pass is recorded.
 type record struct {
 	commit string
 	date   string
 	took   string
-	result string // passed, failedPrefix and a commit, or notRun with an optional reason
+	seeds  string
+	result string // passed, a failureResult, or notRun with an optional reason
 }
 
 // table maps the name of a check to its record.
@@ -56,7 +58,7 @@ func readTable() (table, error) {
 		for j := range cells {
 			cells[j] = strings.TrimSpace(cells[j])
 		}
-		r := record{commit: cells[1], date: cells[2], took: cells[3], result: cells[4]}
+		r := record{commit: cells[1], date: cells[2], took: cells[3], seeds: cells[4], result: cells[5]}
 		if r.commit == noPass {
 			r.commit = ""
 		}
@@ -90,7 +92,7 @@ func (t table) text(list []check) string {
 
 func (t table) cells(c check) []string {
 	r := t[c.name]
-	return []string{c.name, cmp.Or(r.commit, noPass), r.date, r.took, cmp.Or(r.result, notRun)}
+	return []string{c.name, cmp.Or(r.commit, noPass), r.date, r.took, r.seeds, cmp.Or(r.result, notRun)}
 }
 
 func (t table) setResult(c check, result string) {
@@ -99,10 +101,19 @@ func (t table) setResult(c check, result string) {
 	t[c.name] = r
 }
 
+func failureResult(commit string, seeds seedRange) string {
+	if seeds.count == 0 {
+		return failedPrefix + commit
+	}
+	return failedPrefix + commit + seedsPrefix + seeds.String()
+}
+
 // failedAt returns the commit of a failure that no pass has followed, or "".
 func (r record) failedAt() string {
-	if commit, failed := strings.CutPrefix(r.result, failedPrefix); failed {
-		return commit
+	rest, failed := strings.CutPrefix(r.result, failedPrefix)
+	if !failed {
+		return ""
 	}
-	return ""
+	commit, _, _ := strings.Cut(rest, seedsPrefix)
+	return commit
 }
