@@ -73,18 +73,23 @@ func (c *Core) confirmSnapshots(out *Output) {
 	})
 }
 
-// abandonedFiles holds the snapshots that the log actor has yet to set aside, because the disk is full.
+// abandonedFiles holds the snapshots that the log actor has yet to set aside, because the move has failed.
 type abandonedFiles struct {
-	list []raft.SnapshotMeta
-	to   string // the directory that receives the files; "" until it is chosen
+	list     []raft.SnapshotMeta
+	to       string // the directory that receives the files; "" until it is chosen
+	reported bool   // the driver knows of the failure
 }
 
-// setAbandonedAside moves the abandoned snapshots out of the snapshot directory. After a full disk, the log actor calls
-// it again every second.
+// setAbandonedAside moves the abandoned snapshots out of the snapshot directory. No reader uses those files, so a failure
+// stops the member only if a sync may have failed. Otherwise the log actor tries again every second.
 func (l *Log) setAbandonedAside(out *Output) error {
 	for a := &l.abandoned; len(a.list) > 0; a.list = a.list[1:] {
 		err := l.moveAside(a.list[0], out)
-		if errors.Is(err, vfs.ErrNoSpace) {
+		if errors.Is(err, vfs.ErrNoSpace) || errors.Is(err, asidedir.ErrNotMoved) {
+			if !a.reported {
+				out.SetAsideError = fmt.Errorf("%s: %w", snapshot.FileName(a.list[0].Last), err)
+			}
+			a.reported = true
 			return nil
 		}
 		if err != nil {
@@ -102,7 +107,7 @@ func (l *Log) moveAside(meta raft.SnapshotMeta, out *Output) error {
 	if l.abandoned.to == "" {
 		number, err := asidedir.NextNumber(l.cfg.FS, asidedir.Name, []string{l.cfg.Dir, l.cfg.logDir()})
 		if err != nil {
-			return err
+			return fmt.Errorf("%w: %w", asidedir.ErrNotMoved, err)
 		}
 		l.abandoned.to = path.Join(l.cfg.Dir, asidedir.Name, strconv.Itoa(number), SnapshotDir)
 	}
@@ -114,16 +119,24 @@ func (l *Log) moveAside(meta raft.SnapshotMeta, out *Output) error {
 	return nil
 }
 
-// within reports whether a snapshot that must not be deleted ends at or before the given index.
-func (a *abandonedFiles) within(index raft.Index) bool {
-	return slices.ContainsFunc(a.list, func(meta raft.SnapshotMeta) bool { return meta.Last.Index <= index })
+// has reports whether the snapshot with the given last entry waits to be set aside, and so must not be deleted.
+func (a *abandonedFiles) has(last raft.EntryID) bool {
+	return slices.ContainsFunc(a.list, func(meta raft.SnapshotMeta) bool { return meta.Last == last })
 }
 
-// retireOlder deletes the snapshots before `newest`, except `oldest`. It deletes nothing while that would include an
-// abandoned snapshot; the next compaction then deletes the older files too.
+// retireOlder deletes the snapshots before `newest`, except `oldest` and the abandoned snapshots.
 func (l *Log) retireOlder(oldest, newest raft.EntryID) error {
-	if l.abandoned.within(newest.Index) {
+	if len(l.abandoned.list) == 0 {
+		return l.retire(oldest, newest)
+	}
+	infos, _ := l.scrub.dir.List() // after an error, the next compaction deletes the files
+	if !slices.ContainsFunc(infos, func(info snapshot.Info) bool { return info.Last == newest }) {
 		return nil
 	}
-	return l.retire(oldest, newest)
+	for _, info := range infos {
+		if info.Last.Index < newest.Index && info.Last != oldest && !l.abandoned.has(info.Last) {
+			_ = l.scrub.dir.Remove(info.Last) // likewise
+		}
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -118,7 +119,7 @@ func TestAbandonedSnapshotSurvivesPowerLoss(t *testing.T) {
 		m.fs.SetInjector(disk.StopAt(stopAt))
 		var out Output
 		m.r.Log.Step(abandonedEvent{Meta: m.r.Core.unconfirmed[0]}, &out)
-		done = out.Fatal == nil
+		done = len(out.SetAside) > 0
 		for range 20 {
 			dirs := left.keptIn(m.fs.Crash(rng, disk.CrashOptions{}))
 			if len(dirs) == 0 || done && !slices.Equal(dirs, []string{"/data/set-aside/1/snap"}) {
@@ -128,24 +129,38 @@ func TestAbandonedSnapshotSurvivesPowerLoss(t *testing.T) {
 	}
 }
 
-func TestAbandonedSnapshotStaysOnFullDisk(t *testing.T) {
-	m, left := revertWAL(t)
-	m.fs.SetInjector(func(op disk.Op) disk.Fault {
-		if strings.Contains(op.Name, "set-aside") && op.Kind == disk.OpMkdir {
-			return disk.Fault{Err: disk.ErrNoSpace}
-		}
-		return disk.Fault{}
-	})
-	m.start()
-	m.putMany("new", 50)
-	m.takeSnapshot()
-	if dirs := left.keptIn(m.fs); !slices.Equal(dirs, []string{"/data/snap"}) {
-		t.Fatalf("while the disk is full, the abandoned snapshot is in %v", dirs)
-	}
-	m.fs.SetInjector(nil)
-	m.c.tick(20)
-	if dirs := left.keptIn(m.fs); !slices.Equal(dirs, []string{"/data/set-aside/1/snap"}) {
-		t.Errorf("with free space, the abandoned snapshot is in %v", dirs)
+// TestAbandonedSnapshotStaysWhileUnmovable: the member serves, keeps the file, and still deletes its own old snapshots.
+func TestAbandonedSnapshotStaysWhileUnmovable(t *testing.T) {
+	for _, c := range []struct {
+		kind disk.OpKind
+		err  error
+	}{
+		{disk.OpMkdir, disk.ErrNoSpace},
+		{disk.OpMkdir, os.ErrPermission},
+		{disk.OpRename, errors.New("invalid cross-device link")},
+	} {
+		t.Run(c.err.Error(), func(t *testing.T) {
+			m, left := revertWAL(t)
+			m.fs.SetInjector(func(op disk.Op) disk.Fault {
+				if op.Kind == c.kind && (strings.Contains(op.Name, "set-aside") || path.Base(op.Name) == left.name) {
+					return disk.Fault{Err: c.err}
+				}
+				return disk.Fault{}
+			})
+			m.start()
+			for range 4 {
+				m.putMany("new", 50)
+				m.takeSnapshot()
+			}
+			if dirs := left.keptIn(m.fs); !slices.Equal(dirs, []string{"/data/snap"}) || len(m.snapshots()) > 3 {
+				t.Fatalf("the abandoned snapshot is in %v, and the snapshots are %v", dirs, m.snapshots())
+			}
+			m.fs.SetInjector(nil)
+			m.c.tick(20)
+			if dirs := left.keptIn(m.fs); !slices.Equal(dirs, []string{"/data/set-aside/1/snap"}) {
+				t.Errorf("after the fault, the abandoned snapshot is in %v", dirs)
+			}
+		})
 	}
 }
 

@@ -237,8 +237,9 @@ type Output struct {
 	Damage []Damage
 	Healed Healed
 	// SetAside lists the new paths of snapshots that were moved out of the snapshot directory, because they belong to
-	// another history than the WAL.
-	SetAside []string
+	// another history than the WAL. SetAsideError reports the first failure of such a move, which is retried.
+	SetAside      []string
+	SetAsideError error
 	// PolicyError describes the first invalid decision of the batching policy (Config.BatchPolicy). The decision was
 	// ignored.
 	PolicyError error

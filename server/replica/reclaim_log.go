@@ -70,7 +70,7 @@ func (l *Log) removeStrays(ev reclaimEvent) (removed bool) {
 	newest := max(ev.Newest, l.newest.Last.Index)
 	infos, _ := l.scrub.dir.List() // after an error, the next reclaimEvent tries again
 	for _, info := range infos {
-		stray := newest < info.Last.Index && info.Last.Index <= ev.Applied && !l.abandoned.within(info.Last.Index)
+		stray := newest < info.Last.Index && info.Last.Index <= ev.Applied && !l.abandoned.has(info.Last)
 		if stray && l.scrub.dir.Remove(info.Last) == nil {
 			removed = true
 		}

@@ -101,6 +101,20 @@ func (w *writeQueue) dropCopies() {
 	w.refusedSeq = nil
 }
 
+// retry queues a copy that is being resent, or a write that needs a new ID.
+func (c *Core) retry(ev retryEvent) {
+	switch r := ev.Request; {
+	case r.resent() && r.id.Seq < c.pendingFrom: // the copy has a former ID
+		c.writes.lastRetry = ev.Number
+	case !r.resent() && c.unansweredWrites() >= c.cfg.PendingMax: // other writes have taken its room since Core.renumber
+		c.writes.lastRetry = ev.Number
+		c.admission.Completed(&r.turn)
+		r.Done(Reply{Err: ErrTooManyRequests})
+	default:
+		c.writes.retry(ev, c.now)
+	}
+}
+
 // renumbered ends the wait of all requests with the former IDs.
 //
 // A write is submitted again if it provably has no effect: this actor has seen every entry since the write was sent, and

@@ -112,6 +112,40 @@ func TestRepeatedBootNumber(t *testing.T) {
 	}
 }
 
+// TestRenumberingKeepsPendingLimit: further writes arrive while the apply actor still holds the overtaken writes.
+func TestRenumberingKeepsPendingLimit(t *testing.T) {
+	const limit = 8
+	m := revertUnnoticed(t, 1, 3, func(cfg *Config) { cfg.MessageEntriesMax, cfg.PendingMax, cfg.DisableAdmission = 1, limit, true })
+	begin := func(prefix string) (replies []**Reply) {
+		for i := range limit {
+			replies = append(replies, m.begin(write(&mvcc.PutRequest{Key: fmt.Append(nil, prefix, i)})))
+		}
+		return replies
+	}
+	overtaken := begin("overtaken")
+	m.still = func(ev Event) bool {
+		_, renumbered := ev.(renumberedEvent)
+		return renumbered || len(m.held) > 0 && ActorOf(ev) == ToApply
+	}
+	m.c.deliver = nil
+	m.c.tick(20)
+	begin("later")
+	m.still, m.queue, m.held = nil, m.held, nil
+	m.alter = func(ev Event) Event {
+		if held := m.r.Core.unansweredWrites(); held > limit {
+			t.Fatalf("%d writes are pending", held)
+		}
+		return ev
+	}
+	for i, reply := range overtaken {
+		got := m.c.await(reply)
+		version, _ := m.versionOf(fmt.Sprint("overtaken", i))
+		if got.Err == nil && version != 1 || got.Err != nil && (got.Err != ErrTooManyRequests || version != 0) {
+			t.Errorf("put %d: %v, and the key has version %d", i, got.Err, version)
+		}
+	}
+}
+
 // TestOvertakenWriteInSnapshot: a write is applied, another process of the member overtakes it, and the member learns of
 // both only from a snapshot. The member must not submit the write again.
 func TestOvertakenWriteInSnapshot(t *testing.T) {

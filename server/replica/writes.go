@@ -84,8 +84,7 @@ func (c *Core) checkOverload(r *Request) error {
 	if c.overloaded(r.Kind, r.Body) {
 		return ErrTooManyRequests
 	}
-	unanswered := int(c.origin.Seq+1-c.pendingFrom) + len(c.writes.own) + len(c.writes.reconfigure) + c.admission.Waiting()
-	pending, limit := unanswered, c.cfg.PendingMax
+	pending, limit := c.unansweredWrites(), c.cfg.PendingMax
 	switch {
 	case r.Kind == KeepAlive:
 		pending, limit = c.PendingReads(), 2*limit
@@ -98,6 +97,11 @@ func (c *Core) checkOverload(r *Request) error {
 		return ErrTooManyRequests
 	}
 	return nil
+}
+
+// unansweredWrites counts the sequence numbers that this member's writes hold or will need.
+func (c *Core) unansweredWrites() int {
+	return int(c.origin.Seq+1-c.pendingFrom) + len(c.writes.own) + len(c.writes.reconfigure) + c.admission.Waiting()
 }
 
 // overloaded reports whether the number of committed but unapplied entries is too high to accept a
@@ -217,13 +221,9 @@ func (c *Core) entries(commands []state.Encoded) [][]byte {
 	return datas
 }
 
-// retry queues a request for resending, either immediately or at the next tick. It drops a copy whose sequence number is
-// below pendingFrom, because the process has abandoned that ID (request_ids.go).
-func (w *writeQueue) retry(ev retryEvent, now, pendingFrom uint64) {
+// retry queues a request for resending, either immediately or at the next tick.
+func (w *writeQueue) retry(ev retryEvent, now uint64) {
 	w.lastRetry = ev.Number
-	if ev.Request.resent() && ev.Request.id.Seq < pendingFrom {
-		return
-	}
 	delete(w.refusedSeq, ev.Request.id.Seq)
 	ev.Request.deadline = now + ev.Left
 	if ev.Later {

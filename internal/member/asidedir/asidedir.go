@@ -4,6 +4,8 @@ package asidedir
 
 import (
 	"errors"
+	"fmt"
+	iofs "io/fs"
 	"path"
 	"strconv"
 
@@ -31,13 +33,20 @@ func NextNumber(fs vfs.FS, folder string, dirs []string) (int, error) {
 	return last + 1, nil
 }
 
+// ErrNotMoved means that a move has failed without a failed sync, so the move may be tried again.
+var ErrNotMoved = errors.New("the file was not moved")
+
 // Move durably moves the file with the given name from one directory to another, which it creates if necessary.
 func Move(fs vfs.FS, name, from, to string) error {
-	if err := fs.MkdirAll(to); err != nil {
-		return err
+	err := fs.MkdirAll(to)
+	if err != nil && !errors.Is(err, iofs.ErrPermission) {
+		return err // MkdirAll also syncs
 	}
-	if err := fs.Rename(path.Join(from, name), path.Join(to, name)); err != nil {
-		return err
+	if err == nil {
+		err = fs.Rename(path.Join(from, name), path.Join(to, name))
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrNotMoved, err)
 	}
 	if err := fs.SyncDir(to); err != nil {
 		return err

@@ -74,6 +74,9 @@ func (m *Member) publishDamage(out *replica.Output) {
 		m.log.Warn("set aside a snapshot of an abandoned history; the WAL was probably put back from an older copy; holdfast salvage --without-log can save the snapshot's data",
 			"file", file)
 	}
+	if err := out.SetAsideError; err != nil {
+		m.log.Warn("cannot set aside a snapshot of an abandoned history; move the file out of the snapshot directory", "reason", err.Error())
+	}
 	if h := out.Healed; h.Places > 0 {
 		m.metrics.DamageHealed.Add(float64(h.Places))
 		m.log.Info("replaced the damaged data on this member's disk", "places", h.Places, "snapshot", h.Snapshot.String(), "log-starts-at", uint64(h.First))
