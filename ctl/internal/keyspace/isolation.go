@@ -35,7 +35,8 @@ func (s Store) applyAtOnce(ctx context.Context, p *Plan, r *Result) (proven bool
 		if keys := p.conflicts(p.Changes, latest); len(keys) > 0 {
 			return false, &ConflictError{keys}
 		}
-		current, latest.Exclusive = latest, nil
+		current = latest
+		current.Changes, current.Exclusive = p.Changes, nil // latest would also create the keys whose leases have expired
 		if attempt > 1 {
 			current.kept = nil
 		}

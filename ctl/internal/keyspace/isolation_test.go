@@ -167,6 +167,30 @@ func TestHarmlessWritesAreNoConflict(t *testing.T) {
 	}
 }
 
+// The new lock fails the first attempt. A later plan would create the expired key, which the user hasn't confirmed.
+func TestRetryWritesOnlyThePlannedChanges(t *testing.T) {
+	f, ctx := start(t), t.Context()
+	lease := clientv3.WithLease(must(f.Client.Grant(ctx, 3600)).ID)
+	for _, prefix := range []string{"rollback/", "prune/", "import/"} {
+		entries := append(numbered(prefix, 2), Entry{Key: prefix + "service", Value: "old"})
+		to := f.fill(entries)
+		f.put(prefix+"000", "bad")
+		f.put(prefix+"service", "running", lease)
+		p := must(f.PlanRollback(ctx, Selection{*under(prefix)}, to, 0, false))
+		if prefix != "rollback/" {
+			p = must(f.PlanImport(ctx, entries, map[string]*Scope{"prune/": under(prefix)}[prefix], false))
+		}
+		f.del(prefix + "service")
+		f.put(prefix+"lock", "held", lease)
+		f.put(prefix+"001", "v")
+		r, err := f.Apply(ctx, p, ApplyOptions{})
+		want := map[string]string{prefix + "000": "v", prefix + "001": "v", prefix + "lock": "held"}
+		if got := f.values(prefix, 0); err != nil || r.Applied != 1 || !maps.Equal(got, want) {
+			t.Errorf("%s: %+v, %v, keys %v", prefix, r, err, got)
+		}
+	}
+}
+
 func TestUnchangedKeysTakeNoRoomFromChanges(t *testing.T) {
 	f, ctx := start(t), t.Context()
 	long := []Entry{{Key: "bytes/" + strings.Repeat("k", 700<<10), Value: "v"}}
