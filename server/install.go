@@ -144,15 +144,15 @@ func (in *installation) checkNoSeparateWAL() error {
 	return fmt.Errorf("a member has used %s, but its WAL is not there: add the member's --wal-dir; if the member has no such flag and its WAL is lost, add --wal-dir=%s", dir, shellPath(dir))
 }
 
-// otherOwner returns the peer URLs of the existing data's member, unless this member has one of them.
-func (in *installation) otherOwner() string {
+// identifyOldData records the history of the existing data, and its member's peer URLs unless this member has one of them.
+func (in *installation) identifyOldData(r *Restored) {
 	id, _ := wal.Identify(in.fs, in.set.WALDir) // an unreadable WAL has no known owner
 	config, _ := wal.LastKnown(in.fs, in.set.WALDir)
+	r.OldCluster, r.OldLineage = id.Cluster, config.Lineage.ID
 	owner, _ := config.Find(raft.NodeID(id.Member))
-	if in.advertisesAny(strings.Split(owner.Address, ",")) {
-		return ""
+	if !in.advertisesAny(strings.Split(owner.Address, ",")) {
+		r.OtherOwner = owner.Address
 	}
-	return owner.Address
 }
 
 func (in *installation) progress(phase string) {
@@ -186,7 +186,7 @@ func (in *installation) run() (r Restored, err error) {
 		}
 		return r, err
 	}
-	r.OtherOwner = in.otherOwner()
+	in.identifyOldData(&r)
 	old, err := recovery.Replace(in.fs, in.dirs...)
 	if err != nil {
 		return r, err

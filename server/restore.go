@@ -20,6 +20,8 @@ type Restored struct {
 	// OldRevision is the last revision of that data. It is 0 if the data is unreadable, or is an
 	// earlier restore that has never served.
 	OldRevision int64
+	// OldCluster and OldLineage identify the history in which OldRevision counts. An unknown ID is 0.
+	OldCluster, OldLineage uint64
 	// SnapshotRevision is the last revision of the snapshot, before the restore has raised it.
 	SnapshotRevision int64
 	// OtherOwner has the peer URLs of the earlier data's member, if they are not this member's.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/member/feed"
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
@@ -346,13 +347,15 @@ func (a *Archive) RevisionMax() (revision int64) {
 	return revision
 }
 
-// EndRevision returns the last revision that is recorded for a history or for the newest history, whichever is higher.
-func (a *Archive) EndRevision(history string) int64 {
-	return max(a.history(history).revisionMax(), last(a.Histories).revisionMax())
+// Ends returns the positions with the highest revisions in a history and in the newest history.
+func (a *Archive) Ends(history string) (given, newest feed.Position) {
+	return a.history(history).highest(), last(a.Histories).highest()
 }
 
-func (h *History) revisionMax() int64 {
-	return slices.MaxFunc(h.files, func(a, b *file) int { return cmp.Compare(a.To.Revision, b.To.Revision) }).To.Revision
+func (h *History) revisionMax() int64 { return h.highest().Revision }
+
+func (h *History) highest() feed.Position {
+	return slices.MaxFunc(h.files, func(a, b *file) int { return cmp.Compare(a.To.Revision, b.To.Revision) }).To.Position
 }
 
 // Size returns the number of bases in the span, and the size of all its files. It requires Archive.ReadHeaders.

@@ -50,6 +50,9 @@ type backupResult struct {
 	DivergedFrom *backupRecord `json:"diverged_from,omitempty"`
 	// Unindexed are the files that this run has found without a record in the index.
 	Unindexed []string `json:"unindexed,omitempty"`
+	// SourceRevision is set if a source without a quorum had nothing to add to the previous backup. The other fields
+	// then describe that backup.
+	SourceRevision int64 `json:"source_revision,omitempty"`
 
 	indexDamage error // why the index was replaced
 }
@@ -107,6 +110,9 @@ lower than the previous backup's. "holdfast restore" restores a cluster from a b
 
 func (r *backupResult) summary() string {
 	line := fmt.Sprintf("saved revision %d to %s (%s); %s in total", r.Revision, r.File, cli.BytesText(r.Bytes), cli.Plural(uint64(r.Kept), "backup"))
+	if r.SourceRevision > 0 {
+		line = fmt.Sprintf("saved no new file: %s has revision %d; %s in total", r.File, r.Revision, cli.Plural(uint64(r.Kept), "backup"))
+	}
 	for _, b := range r.Protected {
 		line += fmt.Sprintf("; not rotated: %s (%s)", b.Name, b.Reason)
 	}
@@ -126,7 +132,8 @@ func (r *backupResult) warnings() (list []string) {
 		list = append(list, fmt.Sprintf("this backup doesn't continue %s, so writes in that file may be lost: unless the cluster was restored or its disks were reverted on purpose, check the members' volumes. That backup is kept", old.Name))
 	}
 	if len(r.Unindexed) > 0 {
-		list = append(list, fmt.Sprintf("%s had no record of %s, so rotation keeps such a file unless a later backup has all its data: delete the files that you no longer need",
+		list = append(list, fmt.Sprintf("%s had no record of %s, so rotation keeps such a file unless a later backup has all its data, which a compaction prevents: "+
+			"keep %[1]s with the backups whenever you copy or move them, and delete the files that you no longer need",
 			backupIndexFile, strings.Join(r.Unindexed, ", ")))
 	}
 	return append(list, othersWarnings(r.History, r.ForeignEndpoints, r.NewerEndpoints)...)
@@ -146,7 +153,11 @@ func (r *backupResult) restoreAdvice() string {
 // problem returns the reason why a saved backup needs the operator's attention.
 func (r *backupResult) problem() (err error) {
 	if r.MayBeStale {
-		err = cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("the backup was saved from %s, but %s", r.Endpoint, staleText))
+		outcome := fmt.Sprintf("the backup was saved from %s, but", r.Endpoint)
+		if r.SourceRevision > 0 {
+			outcome = fmt.Sprintf("%s, at revision %d, is not ahead of the previous backup, and", r.Endpoint, r.SourceRevision)
+		}
+		err = cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("%s %s", outcome, staleText))
 	}
 	if old := r.WentBackFrom; old != nil {
 		cause := "unless the cluster was restored on purpose, it has lost data; check the members' volumes and --endpoints"
@@ -179,7 +190,7 @@ func backup(ctx context.Context, f *conn.ClientFlags, dir string, keep int) (r b
 	if err != nil {
 		return r, err
 	}
-	saved, err := saveNewest(ctx, &f.Flags, config, r.File, false)
+	saved, err := saveNewest(ctx, &f.Flags, config, r.File, saveOptions{})
 	if err != nil {
 		return r, err
 	}

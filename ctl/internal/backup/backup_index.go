@@ -38,6 +38,9 @@ type indexEntry struct {
 	Position feed.Position `json:"position,omitzero"`
 	// ContinuedBy names the later backup whose contents were found to agree with this backup's.
 	ContinuedBy string `json:"continued_by,omitempty"`
+	// MayBeStale says that no quorum confirmed the backup. Its source may merely have lagged, so the backup neither
+	// continues an earlier backup nor shows a break.
+	MayBeStale bool `json:"may_be_stale,omitempty"`
 
 	verified   bool // by this process
 	unreadable bool // the disk has failed a read, so the comparison must be repeated
@@ -87,15 +90,15 @@ func (x *backupIndex) decode(text []byte) {
 	}
 }
 
-// dropMissing removes the entries of files that are gone. If such a file was the last of its history, the backup
-// before it takes that place.
+// dropMissing removes the entries of files that are gone. If such a file was the last of its history, the backups
+// that it continued take that place.
 func (x *backupIndex) dropMissing(names []string) {
 	for i := len(x.Backups) - 1; i >= 0; i-- {
 		gone := x.Backups[i]
 		if slices.Contains(names, gone.Name) {
 			continue
 		}
-		if before := x.predecessor(i, gone.History); before != nil {
+		for _, before := range x.predecessors(i) {
 			before.Protected = cmp.Or(before.Protected, gone.Protected)
 		}
 		x.Backups = slices.Delete(x.Backups, i, i+1)
@@ -117,20 +120,20 @@ func (x *backupIndex) adopt(name string) {
 	x.adopted = append(x.adopted, name)
 }
 
-// predecessor returns the last backup before position i that has the given IDs, or nil.
-func (x *backupIndex) predecessor(i int, ids conn.History) *indexEntry {
-	for j := i - 1; j >= 0; j-- {
-		if x.Backups[j].History == ids {
-			return &x.Backups[j]
+// predecessors returns the backups whose successor is at position i, oldest first.
+func (x *backupIndex) predecessors(i int) (list []*indexEntry) {
+	for j := range i {
+		if x.successor(j) == &x.Backups[i] {
+			list = append(list, &x.Backups[j])
 		}
 	}
-	return nil
+	return list
 }
 
-// successor returns the next backup with the same IDs, or nil.
+// successor returns the next confirmed backup with the same IDs, or nil.
 func (x *backupIndex) successor(i int) *indexEntry {
 	for j := i + 1; j < len(x.Backups); j++ {
-		if x.Backups[j].History == x.Backups[i].History {
+		if x.Backups[j].History == x.Backups[i].History && !x.Backups[j].MayBeStale {
 			return &x.Backups[j]
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-db/holdfast/server"
 )
 
-// Rotation removes a backup only if the next backup with the same cluster ID and lineage continues it. A revert of
-// the disks keeps both IDs, and so does a restore of etcd. Three more signs therefore count as a break: a lower
-// revision, a log that has left the backup's position (logCheck), and contents that contradict each other.
+// Rotation removes a backup only if the next confirmed backup with the same cluster ID and lineage continues it. A
+// revert of the disks keeps both IDs, and so does a restore of etcd. Three more signs therefore count as a break:
+// a lower revision, a log that has left the backup's position (logCheck), and contents that contradict each other.
 
 // Reasons why rotation keeps a backup beyond --keep.
 const (
@@ -37,10 +37,9 @@ func (r *backupResult) rotate(keep int, check logCheck) error {
 		return err
 	}
 	var remove []string
-	added := indexEntry{backupRecord: backupRecord{Name: name, History: r.History, Revision: r.Revision}, verified: true}
-	if last := len(x.Backups) - 1; r.MayBeStale && last >= 0 && x.covers(&x.Backups[last], added) {
-		remove = []string{name} // an outage, during which no backup expires, must not fill the disk with copies
-		r.File = x.path(x.Backups[last].Name)
+	added := indexEntry{backupRecord: backupRecord{Name: name, History: r.History, Revision: r.Revision}, MayBeStale: r.MayBeStale, verified: true}
+	if last := len(x.Backups) - 1; r.MayBeStale && last >= 0 && r.useInstead(x.Backups[last].backupRecord) {
+		remove = []string{name} // an outage must neither fill the disk with copies, nor make old data the newest file
 	} else {
 		r.DivergedFrom = x.add(added, check)
 	}
@@ -61,30 +60,59 @@ func (r *backupResult) rotate(keep int, check logCheck) error {
 	return durable.SyncName(r.File)
 }
 
-// add appends the new backup. It returns the previous backup with the same IDs if the new backup has diverged from it.
-func (x *backupIndex) add(added indexEntry, check logCheck) *backupRecord {
-	x.Backups = append(x.Backups, added)
-	same := x.predecessor(len(x.Backups)-1, added.History)
-	wasOpen := same != nil && same.Protected == ""
-	x.checkLog(check)
-	x.markBreaks()
-	if wasOpen && same.Protected == keptDiverged {
-		return &same.backupRecord
+// useInstead makes r describe the previous backup, if that file is intact and the new backup adds nothing to it. After a
+// compaction the files can't prove that. The IDs then suffice, as long as the member's disk has the data too.
+func (r *backupResult) useInstead(previous backupRecord) bool {
+	if r.ForeignTo(previous.History) || r.Revision > previous.Revision {
+		return false
 	}
-	return nil
+	path := filepath.Join(filepath.Dir(r.File), previous.Name)
+	found, err := server.VerifySnapshot(path)
+	if err != nil {
+		return false
+	}
+	needsProof := r.FromMemory || r.History != previous.History
+	s, err := compareFiles(r.File, path)
+	if err != nil || s == contradicts || needsProof && s != contains {
+		return false
+	}
+	r.SourceRevision = r.Revision
+	r.File, r.Bytes, r.Revision, r.Versions = path, found.Bytes, found.Revision, found.Versions
+	r.NewerEndpoints = slices.DeleteFunc(r.NewerEndpoints, func(n newerEndpoint) bool { return n.Revision <= r.Revision })
+	return true
 }
 
-// compareWithPrevious records how the last of the backups differs from the backup before it.
+// add appends the new backup. It returns the last of the backups from which the new backup has diverged, or nil.
+func (x *backupIndex) add(added indexEntry, check logCheck) (diverged *backupRecord) {
+	x.Backups = append(x.Backups, added)
+	open := slices.DeleteFunc(x.predecessors(len(x.Backups)-1), func(b *indexEntry) bool { return b.Protected != "" })
+	x.checkLog(check)
+	x.markBreaks()
+	for _, b := range open {
+		if b.Protected == keptDiverged {
+			diverged = &b.backupRecord
+		}
+	}
+	return diverged
+}
+
+// compareWithPrevious records how the last of the backups differs from the backup before it. A fall of the revision
+// also counts since the last confirmed backup.
 func (r *backupResult) compareWithPrevious(backups []indexEntry) {
 	if len(backups) < 2 {
 		return
 	}
-	previous := &backups[len(backups)-2].backupRecord
-	if r.ForeignTo(previous.History) {
+	earlier := backups[:len(backups)-1]
+	if previous := &earlier[len(earlier)-1].backupRecord; r.ForeignTo(previous.History) {
 		r.HistoryChangedFrom = previous
 	}
-	if previous.Revision > r.Revision {
-		r.WentBackFrom = previous
+	for _, b := range slices.Backward(earlier) {
+		if b.Revision > r.Revision {
+			r.WentBackFrom = &b.backupRecord
+		}
+		if r.WentBackFrom != nil || !b.MayBeStale {
+			return
+		}
 	}
 }
 
@@ -96,7 +124,7 @@ func (x *backupIndex) checkLog(check logCheck) {
 	var earlier feed.Position
 	for i := range slices.Backward(x.Backups[:len(x.Backups)-1]) {
 		b := &x.Backups[i]
-		if b.History != added.History {
+		if b.History != added.History || b.MayBeStale && b.Protected != "" {
 			continue
 		}
 		if b.Protected != "" || earlier != (feed.Position{}) {
@@ -158,16 +186,6 @@ func (x *backupIndex) verify(b *indexEntry) (err error) {
 		b.verified = err == nil
 	}
 	return err
-}
-
-// covers reports whether b is intact, and has all data of the new backup. The bytes of etcd's snapshots differ even
-// if the data doesn't.
-func (x *backupIndex) covers(b *indexEntry, added indexEntry) bool {
-	if b.History != added.History || b.Revision != added.Revision || x.verify(b) != nil {
-		return false
-	}
-	s, err := compareFiles(x.path(added.Name), x.path(b.Name))
-	return err == nil && s == contains
 }
 
 // expired divides the backups before the newest keep (0: all) into those that a later backup of

@@ -90,6 +90,7 @@ type takenBackup struct {
 	name       string
 	ids        conn.History
 	data       timeline
+	stale      bool // the source had no quorum
 	positioned bool // the source could tell its position
 	indexed    bool // the index has had the file's record ever since
 }
@@ -121,6 +122,7 @@ type rotationWorld struct {
 	keep      int
 	dir, away string
 	hasLog    bool // false: like etcd, which has no lineage either
+	calm      bool // there are outages, but no breaks, so nothing excuses a file beyond --keep
 
 	ids     conn.History
 	data    timeline
@@ -131,6 +133,7 @@ type rotationWorld struct {
 	taken     []*takenBackup
 	positions []timeline // a position's index is its place here, from 1
 	excuses   int        // how many files rotation may keep beyond --keep
+	rescues   int        // the files without a quorum since the last confirmed backup or break
 	removed   int
 }
 
@@ -138,9 +141,9 @@ type rotationWorld struct {
 // positions is a model, which TestBackupNoticesRevertedMember complements. Each seed is a subtest.
 func TestRotationKeepsAbandonedHistories(t *testing.T) {
 	removed := 0
-	for seed := range uint64(40) {
+	for seed := range uint64(46) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			w := &rotationWorld{T: t, rand: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), away: t.TempDir(), hasLog: seed%2 == 0}
+			w := &rotationWorld{T: t, rand: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), away: t.TempDir(), hasLog: seed%2 == 0, calm: seed >= 40}
 			w.keep = 1 + w.rand.IntN(3)
 			w.begin("A", nil)
 			for range 80 {
@@ -173,11 +176,11 @@ func (w *rotationWorld) step() {
 		w.backup(w.data, false)
 	case n < 80: // from a member without a quorum
 		lag := w.rand.IntN(min(3, len(w.data)+1))
-		w.excuses += min(lag, 1) // the backup before
 		if slices.ContainsFunc(w.data[len(w.data)-lag:], func(e event) bool { return e.raise > 0 }) {
-			w.excuses++ // and this backup, which a raise follows
+			w.excuses++ // a raise follows this backup
 		}
 		w.backup(w.data[:len(w.data)-lag], true)
+	case w.calm:
 	case n < 92:
 		w.breakHistory()
 	default:
@@ -209,7 +212,8 @@ func (w *rotationWorld) breakHistory() {
 	}
 	w.disks = append(w.disks, takenBackup{ids: w.ids, data: w.data}) // the operator may undo the break
 	raise := event{id: w.unique(), raise: int64(1000 * w.counter)}
-	w.excuses++
+	w.excuses += 1 + w.rescues
+	w.rescues = 0
 	switch w.rand.IntN(7) {
 	case 0:
 		w.Log("restore")
@@ -280,7 +284,7 @@ func (w *rotationWorld) backup(data timeline, stale bool) {
 	w.second++
 	_, revision, _ := data.versions()
 	r := backupResult{File: backupNamed(w.dir, 1e6+w.second), History: w.ids, Revision: revision, MayBeStale: stale}
-	added := &takenBackup{name: filepath.Base(r.File), ids: w.ids, data: data, positioned: w.hasLog && !stale, indexed: true}
+	added := &takenBackup{name: filepath.Base(r.File), ids: w.ids, data: data, stale: stale, positioned: w.hasLog && !stale, indexed: true}
 	check := noLogCheck
 	if added.positioned {
 		check = w.logCheck
@@ -301,16 +305,35 @@ func (w *rotationWorld) backup(data timeline, stale bool) {
 			w.checkRemoval(b, append(before, added), stale)
 		}
 	}
-	if saved := slices.IndexFunc(after, func(b *takenBackup) bool { return b.name == filepath.Base(r.File) }); saved < 0 || !after[saved].data.hasWritesOf(data) {
-		w.Fatalf("%s doesn't have the new backup", r.File)
+	w.checkSaved(added, filepath.Base(r.File), before, after)
+	if !stale {
+		w.rescues = 0
+	} else if slices.Contains(after, added) {
+		w.rescues++
 	}
 	if !stale && (len(after) > w.keep+len(r.Protected) || len(r.Protected) > w.excuses) {
 		w.Fatalf("%d files with --keep %d, of which %d are named; the events justify %d more", len(after), w.keep, len(r.Protected), w.excuses)
 	}
 }
 
-// checkRemoval requires that another file continues the removed file, or that the next backup couldn't reveal the
-// break by its IDs, its log or its readable versions. The other file must remain or be later, so that two removed
+// checkSaved requires that the named file has the new data, as far as a rescue can tell, and that a member that merely
+// lags behind the previous backup has added no file.
+func (w *rotationWorld) checkSaved(added *takenBackup, name string, before, after []*takenBackup) {
+	at := slices.IndexFunc(after, func(b *takenBackup) bool { return b.name == name })
+	if at < 0 || !after[at].data.hasWritesOf(added.data) && (!added.stale || after[at].showsBreakAfter(added)) {
+		w.Fatalf("%s doesn't have the new backup", name)
+	}
+	if !added.stale || len(before) == 0 || slices.ContainsFunc(before, func(b *takenBackup) bool { return !b.indexed }) {
+		return
+	}
+	previous := before[len(before)-1]
+	if previous.data.continues(added.data) && !previous.showsBreakAfter(added) && slices.Contains(after, added) {
+		w.Fatalf("%s is behind %s, but is now the newest file", added.name, previous.name)
+	}
+}
+
+// checkRemoval requires that another file continues the removed file, or that the next confirmed backup couldn't reveal
+// the break by its IDs, its log or its readable versions. The other file must remain or be later, so that two removed
 // files can't vouch for each other.
 func (w *rotationWorld) checkRemoval(removed *takenBackup, files []*takenBackup, stale bool) {
 	if stale {
@@ -322,7 +345,7 @@ func (w *rotationWorld) checkRemoval(removed *takenBackup, files []*takenBackup,
 			return
 		}
 	}
-	next := slices.IndexFunc(later, func(b *takenBackup) bool { return b.indexed && b.ids == removed.ids })
+	next := slices.IndexFunc(later, func(b *takenBackup) bool { return b.indexed && !b.stale && b.ids == removed.ids })
 	if next < 0 || later[next].showsBreakAfter(removed) {
 		w.Fatalf("%s was the last backup of an abandoned history", removed.name)
 	}

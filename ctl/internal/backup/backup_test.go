@@ -89,6 +89,9 @@ func TestBackupIntoDirectoryWithoutIndex(t *testing.T) {
 	if err == nil || cli.ExitCode(err) != cli.ExitNo || !strings.Contains(err.Error(), "backwards from 2 to 1") {
 		t.Errorf("error: %v", err)
 	}
+	if warnings := fmt.Sprint(r.warnings()); !strings.Contains(warnings, "keep "+backupIndexFile+" with the backups") {
+		t.Errorf("warnings: %s", warnings)
+	}
 	want := []protectedBackup{{backupNamed("", 1), keptHigherRevision}, {backupNamed("", 3), keptUnknownHistory}, {backupNamed("", 4), keptUnreadable}}
 	if !slices.Equal(r.Protected, want) || len(r.Removed) != 2 || r.Kept != 4 {
 		t.Errorf("%+v", r)

@@ -56,7 +56,7 @@ func connectAndExport(cmd *cobra.Command, f *conn.Flags, path string, replace bo
 	if err != nil {
 		return exported{}, err
 	}
-	saved, err := saveNewest(cmd.Context(), f, config, path, replace)
+	saved, err := saveNewest(cmd.Context(), f, config, path, saveOptions{replace: replace, rescue: true})
 	if err != nil {
 		return exported{}, err
 	}

@@ -108,11 +108,15 @@ func revisionText(stored, lowest int64) string {
 	return fmt.Sprintf("revision: %d on disk; the first leader raises it to %d or more. If clients have seen a higher revision, repeat the command with --bump-revision", stored, lowest)
 }
 
-// warnNewerData warns if the data that a restore has set aside is ahead of the file, or of the whole archive.
+// warnNewerData warns if the data that a restore has set aside has a higher revision than the file, or than the whole
+// archive. Only within one cluster and lineage does that mean newer data: a restore of an old file raises the revision,
+// and a cluster that has started on empty disks overtakes it. A snapshot file records neither ID.
 func warnNewerData(cmd *cobra.Command, r server.Restored, point *replayed) {
-	source, end := "file", r.SnapshotRevision
+	source, reason := "file", "a file doesn't record its cluster and lineage"
+	end, sameHistory := r.SnapshotRevision, false
 	if point != nil {
-		source, end = "archive", point.end
+		source, reason = "restored point", "their cluster IDs or lineages differ"
+		end, sameHistory = point.endFor(r)
 	}
 	if r.OldRevision <= end || len(r.OldData) == 0 {
 		return
@@ -121,8 +125,13 @@ func warnNewerData(cmd *cobra.Command, r server.Restored, point *replayed) {
 	if len(r.OldData) > 1 {
 		old.wal = r.OldData[1]
 	}
-	warn(cmd, fmt.Sprintf("the %s ends at revision %d, but the data that was set aside reaches revision %d, so any later writes are not in the %[1]s; "+
-		"to keep them, run `holdfast salvage %[4]s newer.db`, and restore newer.db instead", source, end, r.OldRevision, old.args("")))
+	if sameHistory {
+		warn(cmd, fmt.Sprintf("the archive ends at revision %d, but the data that was set aside reaches revision %d, so the later writes are not in the archive; "+
+			"to keep them, run `holdfast salvage %s newer.db`, and restore newer.db instead", end, r.OldRevision, old.args("")))
+		return
+	}
+	warn(cmd, fmt.Sprintf("the data that was set aside, at revision %d, can't be compared with the %s, at revision %d, because %s; "+
+		"that data may have writes that the %[2]s lacks: to save it, run `holdfast salvage %[5]s set-aside.db`", r.OldRevision, source, r.SnapshotRevision, reason, old.args("")))
 }
 
 func warnRepeatedRevisions(cmd *cobra.Command, r server.Restored) {

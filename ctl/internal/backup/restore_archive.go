@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/feed"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/interchange"
 )
@@ -18,7 +19,21 @@ import (
 // replayed is the point of an archive that a restore installs.
 type replayed struct {
 	archive.Point
-	end int64 // the archive's last revision
+	end, newestEnd feed.Position // of the point's history, and of the archive's newest history
+}
+
+// endFor returns the archive's last revision in the history of the data that a restore has set aside, or else in the
+// point's history. sameHistory reports whether the point and that data have the same cluster ID and lineage.
+func (p *replayed) endFor(r server.Restored) (end int64, sameHistory bool) {
+	matches := func(at feed.Position) bool { return at.Cluster == r.OldCluster && at.Lineage == r.OldLineage }
+	switch own, newest := matches(p.end), matches(p.newestEnd); {
+	case own && newest:
+		return max(p.end.Revision, p.newestEnd.Revision), true
+	case newest:
+		return p.newestEnd.Revision, false
+	default:
+		return p.end.Revision, own
+	}
 }
 
 // replayForRestore sets o.Point if source is a directory, and returns the point. The replay precedes any change to the
@@ -44,7 +59,9 @@ func replayForRestore(cmd *cobra.Command, source string, target archive.Target, 
 	if err != nil {
 		return nil, err
 	}
-	point := &replayed{restored.Point, max(restored.Revision, a.EndRevision(restored.History))}
+	point := &replayed{Point: restored.Point}
+	point.end, point.newestEnd = a.Ends(restored.History)
+	point.end.Revision = max(point.end.Revision, restored.Revision)
 	o.Point = &server.ArchivePoint{RevisionMax: a.RevisionMax(), Flags: "--history=" + restored.History}
 	o.Point.Write = func(database string) error {
 		defer func() { restored.View = nil }()

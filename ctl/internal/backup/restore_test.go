@@ -94,10 +94,32 @@ func TestRestoreOfFileWarnsOfNewerData(t *testing.T) {
 			dir := t.TempDir()
 			must(0, os.CopyFS(dir, os.DirFS(c.Config(0).DataDir)))
 			_, stderr, err := runWithStderr("restore", file, flags, "--data-dir", dir)
-			warning := "the file ends at revision 2, but the data that was set aside reaches revision 3"
+			warning := "the data that was set aside, at revision 3, can't be compared with the file, at revision 2"
 			if err != nil || strings.Contains(stderr, warning) != wantWarning || strings.Contains(stderr, "holdfast salvage") != wantWarning {
 				t.Errorf("%s, warning wanted: %t: %v\n%s", flags, wantWarning, err, stderr)
 			}
+		}
+	}
+}
+
+// A restore of the wrong file raises the revision above that of the right file, or of the archive.
+func TestRestoreAfterMistakenRestore(t *testing.T) {
+	f := startFollowed(t, 1)
+	wrong, right := program.SnapshotWithKey(t, f.Addr(0), "old"), program.SnapshotWithKey(t, f.Addr(0), "new")
+	f.follow()
+	f.await("3-3")
+	f.stop()
+	f.Stop(0)
+	succeeds(t, strings.Fields(strings.Replace(f.restoreCommand(), f.dir, wrong, 1))...)
+	f.Restart(0)
+	f.put(0, "unique", "v")
+	f.Stop(0)
+	for _, source := range []string{right, f.dir} {
+		dir := t.TempDir()
+		must(0, os.CopyFS(dir, os.DirFS(f.Config(0).DataDir)))
+		_, stderr, err := runWithStderr("restore", source, "--data-dir", dir)
+		if err != nil || strings.Contains(stderr, "instead") || !strings.Contains(stderr, "can't be compared") || !strings.Contains(stderr, "holdfast salvage") {
+			t.Errorf("%s: %v\n%s", source, err, stderr)
 		}
 	}
 }

@@ -42,17 +42,23 @@ type newerEndpoint struct {
 	Revision int64  `json:"revision"`
 }
 
+type saveOptions struct {
+	replace bool // a regular file at the path
+	rescue  bool // the command also succeeds without a quorum, so it waits only briefly for a quorum
+}
+
 // saveNewest saves the newest data that the endpoints can send. It chooses the source for export, snapshot save and
-// backup. replace permits a regular file at path.
-func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path string, replace bool) (savedSnapshot, error) {
-	if info, err := os.Stat(path); err == nil && (!replace || !info.Mode().IsRegular()) {
+// backup.
+func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path string, o saveOptions) (savedSnapshot, error) {
+	if info, err := os.Stat(path); err == nil && (!o.replace || !info.Mode().IsRegular()) {
 		return savedSnapshot{}, fmt.Errorf("%s already exists", path)
 	}
-	s := startSurvey(ctx, f, config)
+	s := startSurvey(ctx, f, config, o.rescue)
 	defer s.close()
 	var failed *candidate
 	for {
-		c := choose(s.candidates)
+		s.await(o.rescue && failed == nil)
+		c := choose(s.usable())
 		// A failed transfer is no reason to settle for older data, or for the unconfirmed data of another history.
 		if c == nil || failed != nil && !c.current && !c.reaches(failed.source) {
 			return savedSnapshot{}, s.failure()
@@ -69,15 +75,11 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 	}
 }
 
-// choose returns the first usable candidate that is current, or else the highest revision within the history of the
-// first usable candidate, or nil. It waits only for the candidates that can change the result.
+// choose returns the first candidate that is current, or else the highest revision within the history of the first
+// candidate, or nil.
 func choose(candidates []*candidate) (best *candidate) {
 	var history conn.History // a member that is catching up has yet to learn its lineage
 	for _, c := range candidates {
-		<-c.inspected
-		if c.err != nil {
-			continue
-		}
 		if c.current {
 			return c
 		}

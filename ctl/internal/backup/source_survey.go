@@ -18,12 +18,19 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 )
 
-// othersWait is how long after a survey's start a silent endpoint can delay a command that already has its snapshot.
-const othersWait = 2 * time.Second
+const (
+	// othersWait is how long after a survey's start a silent endpoint can delay a command that already has its snapshot.
+	othersWait = 2 * time.Second
+	// betterWait is how long a silent endpoint can delay the choice once another endpoint is an acceptable source.
+	betterWait = time.Second
+	// rescueWait is how long a rescue waits for a quorum after the first response. It covers an ordinary election.
+	rescueWait = 5 * time.Second
+)
 
 // survey inspects all endpoints concurrently, so that a cluster without a quorum costs one timeout.
 type survey struct {
 	candidates []*candidate // in the order of the endpoints
+	inspected  chan *candidate
 	timeout    time.Duration
 	started    time.Time
 	work       sync.WaitGroup
@@ -31,30 +38,39 @@ type survey struct {
 	cancel     context.CancelFunc // ends all requests
 }
 
-// candidate is one endpoint of a survey. Read report after the survey's finish, and the rest after inspected is closed.
+// candidate is one endpoint of a survey. Read report after the survey's finish, and the rest once it is ready.
 type candidate struct {
 	source
-	session   *conn.Session // the snapshot must use this connection: a load balancer could give a new one to another member
-	err       error         // why the endpoint is unusable
-	inspected chan struct{}
-	report    *reason.Report
+	session *conn.Session // the snapshot must use this connection: a load balancer could give a new one to another member
+	err     error         // why the endpoint is unusable
+	limit   time.Time     // of the wait for a quorum
+	ended   time.Time     // when the inspection ended
+	ready   bool          // await has seen the end of the inspection
+	report  *reason.Report
 }
 
-func startSurvey(ctx context.Context, f *conn.Flags, config clientv3.Config) *survey {
-	s := &survey{timeout: f.Timeout, started: time.Now()}
+// startSurvey shortens the wait for a quorum in a rescue, which also succeeds without a quorum.
+func startSurvey(ctx context.Context, f *conn.Flags, config clientv3.Config, rescue bool) *survey {
+	s := &survey{inspected: make(chan *candidate, len(config.Endpoints)), timeout: f.Timeout, started: time.Now()}
 	ctx, s.cancel = context.WithCancel(ctx)
 	confirming, skipQuorum := context.WithCancel(ctx)
 	s.skipQuorum = skipQuorum
+	quorumLimit := sync.OnceValue(func() time.Time { return time.Now().Add(min(f.Timeout, rescueWait)) })
 	for i, endpoint := range config.Endpoints {
-		c := &candidate{source: source{endpoint: endpoint}, inspected: make(chan struct{})}
+		c := &candidate{source: source{endpoint: endpoint}}
 		s.candidates = append(s.candidates, c)
 		single := conn.ForEndpoint(config, endpoint)
 		hasty := i < len(config.Endpoints)-1 // a member that is starting must not delay the endpoints after it
 		s.work.Go(func() {
-			defer close(c.inspected)
 			if c.err = c.identify(ctx, f, single, hasty); c.err == nil {
-				c.confirm(confirming, f.Timeout)
+				c.limit = time.Now().Add(f.Timeout)
+				if rescue {
+					c.limit = quorumLimit() // shared, so that no member that has responded is still pending afterwards
+				}
+				c.confirm(confirming)
 			}
+			c.ended = time.Now()
+			s.inspected <- c
 		})
 		if len(config.Endpoints) > 1 {
 			s.work.Go(func() { c.report = f.FetchReport(ctx, single.TLS, endpoint) })
@@ -84,8 +100,8 @@ func (c *candidate) identify(ctx context.Context, f *conn.Flags, single clientv3
 }
 
 // confirm finds out whether the member is current. After any error, the member remains a source for a rescue.
-func (c *candidate) confirm(ctx context.Context, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (c *candidate) confirm(ctx context.Context) {
+	ctx, cancel := context.WithDeadline(ctx, c.limit)
 	defer cancel()
 	if c.fromMemory {
 		list, err := c.session.MemberList(ctx, clientv3.WithSerializable())
@@ -96,6 +112,52 @@ func (c *candidate) confirm(ctx context.Context, timeout time.Duration) {
 	if err == nil {
 		c.revision, c.current = now.Header.Revision, true
 	}
+}
+
+// await waits until the pending candidates can't change the choice, or are no longer worth the delay. Unless the caller
+// settles for an unconfirmed source, await returns only with a current candidate, or with all candidates ready.
+func (s *survey) await(settle bool) {
+	for !s.decided() {
+		var limit <-chan time.Time
+		if from := s.acceptableFrom(settle); len(from) > 0 && len(s.inspected) == 0 {
+			limit = time.After(time.Until(slices.MinFunc(from, time.Time.Compare).Add(betterWait)))
+		}
+		select {
+		case c := <-s.inspected:
+			c.ready = true
+		case <-limit:
+			return
+		}
+	}
+}
+
+// decided reports whether no pending candidate can change the choice.
+func (s *survey) decided() bool {
+	for _, c := range s.candidates {
+		if !c.ready {
+			return false
+		}
+		if c.current && c.err == nil {
+			break
+		}
+	}
+	return true
+}
+
+// acceptableFrom returns the time at which each usable candidate becomes an acceptable source.
+func (s *survey) acceptableFrom(settle bool) (times []time.Time) {
+	for _, c := range s.usable() {
+		if c.current {
+			times = append(times, c.ended)
+		} else if settle {
+			times = append(times, c.limit)
+		}
+	}
+	return times
+}
+
+func (s *survey) usable() []*candidate {
+	return slices.DeleteFunc(slices.Clone(s.candidates), func(c *candidate) bool { return !c.ready || c.err != nil })
 }
 
 // known falls back on the public report, which a member also gives if it doesn't serve, or has no quorum for a login.

@@ -9,8 +9,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -18,6 +21,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server"
@@ -71,6 +75,9 @@ func (m *scriptedMember) header() *pb.ResponseHeader {
 
 func (m *scriptedMember) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	resp := &pb.StatusResponse{Header: m.header()}
+	if m.is("frozen") {
+		<-ctx.Done()
+	}
 	if m.is("closed") { // as if a login needed the quorum
 		return nil, rpctypes.ErrGRPCTimeout
 	}
@@ -84,7 +91,10 @@ func (m *scriptedMember) MemberList(context.Context, *pb.MemberListRequest) (*pb
 	return &pb.MemberListResponse{Members: []*pb.Member{{}, {}, {}}}, nil
 }
 
-func (m *scriptedMember) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
+func (m *scriptedMember) Range(ctx context.Context, _ *pb.RangeRequest) (*pb.RangeResponse, error) {
+	if m.is("cut-off") {
+		<-ctx.Done()
+	}
 	if !m.is("quorum") {
 		return nil, rpctypes.ErrGRPCNotSupportedForLearner // unlike a missing leader, this error needs no timeout
 	}
@@ -162,6 +172,66 @@ func TestChoiceOfSource(t *testing.T) {
 	}
 }
 
+func TestSilentEndpointsDontCostTheTimeout(t *testing.T) {
+	t.Parallel()
+	const timeout = 40 * time.Second
+	var cases sync.WaitGroup // the cases only wait, so they needn't take turns
+	defer cases.Wait()
+	for _, c := range []struct{ command, members string }{
+		{"export", "Ax2:frozen Ax5:quorum"},
+		{"backup", "Ax2:cut-off Ax5:quorum"},
+		{"snapshot save", "Ax5:cut-off"},
+		{"export", "Ax2:frozen Ax3:memory Ax4:cut-off Ax5:cut-off"},
+		{"export", "Ax2:frozen Ax4:quorum,fails Ax5:quorum"},
+	} {
+		var endpoints []string
+		for m := range strings.FieldsSeq(c.members) {
+			endpoints = append(endpoints, serveScripted(t, m))
+		}
+		path := filepath.Join(t.TempDir(), "saved")
+		cases.Go(func() {
+			began := time.Now()
+			_, stderr, err := runWithStderr(append(strings.Fields(c.command), path, "--timeout="+timeout.String(), "--endpoints="+strings.Join(endpoints, ","))...)
+			took := time.Since(began)
+			if files, _ := filepath.Glob(filepath.Join(path, "*.db")); len(files) > 0 {
+				path = files[0]
+			}
+			found, unsaved := server.VerifySnapshot(path)
+			if err := errors.Join(err, unsaved); err != nil || found.Revision != 5 || took >= timeout {
+				t.Errorf("%v: revision %d after %v: %v\n%s", c, found.Revision, took, err, stderr)
+			}
+		})
+	}
+}
+
+// A member that is behind the previous backup adds no file, unless its data contradicts that backup. Either way, the
+// previous backup expires once a confirmed backup continues it.
+func TestStaleBackupIsNoBreak(t *testing.T) {
+	var data timeline
+	for id := range 6 {
+		data = data.with(event{id: id, key: "k"})
+	}
+	for _, c := range []struct {
+		stale timeline
+		kept  int
+	}{{data[:1], 1}, {data[:1].with(event{id: 9, key: "unique"}), 2}} {
+		dir := t.TempDir()
+		take := func(second int, data timeline, stale bool) backupResult {
+			r := backupResult{File: backupNamed(dir, second), History: conn.History{Cluster: "A"}, Revision: int64(len(data) + 1), MayBeStale: stale}
+			must(0, errors.Join(os.WriteFile(r.File, data.file(t), 0o600), r.rotate(1, noLogCheck)))
+			return r
+		}
+		good, r := take(0, data[:5], false), take(1, c.stale, true)
+		files := must(filepath.Glob(filepath.Join(dir, "*.db")))
+		if len(files) != c.kept || r.Revision != must(server.VerifySnapshot(r.File)).Revision || cli.ExitCode(r.problem()) != cli.ExitUnavailable {
+			t.Errorf("%q after %+v", files, r)
+		}
+		if r := take(2, data, false); r.Kept != c.kept || !slices.Equal(r.Removed, []string{filepath.Base(good.File)}) {
+			t.Errorf("after the outage: %+v", r)
+		}
+	}
+}
+
 // A real member without a quorum is a source for a rescue, and repeated rescues neither remove nor add backups.
 func TestRescueFromCutOffMember(t *testing.T) {
 	c, dir := servertest.Start(t, 2), t.TempDir()
@@ -169,6 +239,7 @@ func TestRescueFromCutOffMember(t *testing.T) {
 		succeeds(t, "put", "k", "v", "--endpoints", c.Addr(0), "--timeout=60s")
 		succeeds(t, "export", backupNamed(dir, i), "--endpoints", c.Addr(0), "--timeout=60s")
 	}
+	succeeds(t, "put", "k", "in no backup", "--endpoints", c.Addr(0), "--timeout=60s")
 	c.Kill(1)
 	endpoints := "--endpoints=" + c.Addr(1) + "," + c.Addr(0)
 	rescue := func(args ...string) (r backupResult, text string) {
@@ -180,12 +251,12 @@ func TestRescueFromCutOffMember(t *testing.T) {
 		})
 		return r, text
 	}
-	if _, text := rescue("export", filepath.Join(t.TempDir(), "b.db")); !strings.Contains(text, c.Addr(0)+", at revision 3") {
+	if _, text := rescue("export", filepath.Join(t.TempDir(), "b.db")); !strings.Contains(text, c.Addr(0)+", at revision 4") {
 		t.Error(text)
 	}
 	first, _ := rescue("backup", dir, "--keep=1")
 	again, _ := rescue("backup", dir, "--keep=1")
-	if files := must(filepath.Glob(filepath.Join(dir, "*.db"))); len(files) != 3 || first.Revision != 3 || again.File != first.File {
+	if files := must(filepath.Glob(filepath.Join(dir, "*.db"))); len(files) != 3 || first.Revision != 4 || again.File != first.File {
 		t.Errorf("%q after\n%+v\n%+v", files, first, again)
 	}
 	must(os.Stat(again.File))
