@@ -262,7 +262,7 @@ protocols: ## try sim init and --protocol outside the checkout (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestProtocolOutsideCheckout ./sim/simcmd -labs
 
 torture: build ## kills, partitions, disk faults and power loss on real processes, FOR=10m; TORTURE_ARGS='--nodes 5'
-	$(BIN)/holdfast torture --archive --for $(FOR) --report $(BIN)/torture $(TORTURE_ARGS)
+	$(BIN)/holdfast torture --archive --grpc-proxy --for $(FOR) --report $(BIN)/torture $(TORTURE_ARGS)
 
 torture-tls: build ## replace every process, member, certificate and CA under load with mutual TLS, FOR=10m
 	$(BIN)/holdfast torture --secure --each --faults roll,rebuild,renew --round 30s --for $(FOR) --report $(BIN)/secure $(TORTURE_ARGS)

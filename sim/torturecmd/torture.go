@@ -116,6 +116,7 @@ func NewCommand() *cobra.Command {
 	fs.StringVar(&f.network, "network", "auto", "how members are connected: auto, proxy or namespaces")
 	fs.BoolVar(&f.config.Secure, "secure", false, "use mutual TLS on every connection, and users with passwords and roles")
 	fs.BoolVar(&f.config.Archive, "archive", false, "also run and kill a continuous backup, and compare its restores at random revisions with the cluster's HashKV")
+	fs.BoolVar(&f.config.GRPCProxy, "grpc-proxy", false, "also run a grpc-proxy, and send a part of the operations and half of the watches through it")
 	fs.BoolVar(&f.config.Each, "each", false, "extend each round until each kind of process fault has happened once")
 	fs.IntVar(&f.config.Writers, "writers", f.config.Writers, "number of clients that write")
 	fs.IntVar(&f.config.Keys, "keys", f.config.Keys, "number of keys that the clients write")
@@ -174,6 +175,8 @@ func (f *tortureFlags) check() (err error) {
 	switch {
 	case c.Members < 1 || c.Members > 9:
 		return fmt.Errorf("--nodes must be 1 to 9")
+	case c.GRPCProxy && c.Secure:
+		return fmt.Errorf("grpc-proxy can't pass on a client's certificate: omit --grpc-proxy or --secure")
 	case f.output != "text" && f.output != "json":
 		return fmt.Errorf("--output must be text or json")
 	}

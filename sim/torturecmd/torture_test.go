@@ -11,7 +11,7 @@ import (
 
 // TestTortureFlags: wrong flags are refused before anything starts. The tests of sim/torturecmd/internal/torture check the rest.
 func TestTortureFlags(t *testing.T) {
-	for _, args := range []string{"--nodes 0", "--nodes 10", "--faults fire", "--network carrier-pigeons", "-o xml", "--writers", "extra"} {
+	for _, args := range []string{"--nodes 0", "--nodes 10", "--faults fire", "--network carrier-pigeons", "-o xml", "--writers", "--grpc-proxy --secure", "extra"} {
 		c := NewCommand()
 		c.SilenceUsage, c.SilenceErrors = true, true
 		c.SetArgs(strings.Fields(args))

@@ -91,7 +91,7 @@ var checks = []check{
 	{name: "crash-points", subject: engine, command: "go test -count=1 -timeout 0 ./sim -run TestEveryCrashPoint -args -every-op"},
 	{name: "search", subject: "raft, sim search", command: figure + "search"},
 	{name: "admission", subject: "how requests wait, the cost of an operation", seeds: 2000},
-	{name: "torture", subject: engine + ", " + peers},
+	{name: "torture", subject: engine + ", " + peers + ", grpc-proxy"},
 	{name: "torture-tls", subject: "TLS, the manual's procedures"},
 	{name: "disk-faults", subject: engine},
 	{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"time"
@@ -23,11 +24,11 @@ const clientsPerMember = 8
 const dialTimeout = 10 * time.Second
 
 // clients are the clients of all members. Each client knows one member only, so that the history can name the member
-// that answered.
+// that answered. A target is a member's index, or the next index for grpc-proxy.
 type clients struct {
 	members     []*proc.Member
 	connections *connections
-	of          [][]*clientv3.Client // by member, for writers and watchers
+	of          [][]*clientv3.Client // by target, for writers and watchers
 	admins      []*clientv3.Client   // by member, with all permissions
 }
 
@@ -51,6 +52,41 @@ func connect(members []*proc.Member, ca *testca.CA) (*clients, error) {
 		c.admins = append(c.admins, admin)
 	}
 	return c, nil
+}
+
+// addGRPCProxy dials grpc-proxy, which becomes the last target.
+func (c *clients) addGRPCProxy(url string) error {
+	c.of = append(c.of, nil)
+	for range clientsPerMember {
+		client, err := c.dial(url, clientv3.Config{})
+		if err != nil {
+			return err
+		}
+		c.of[c.grpcProxy()] = append(c.of[c.grpcProxy()], client)
+	}
+	return nil
+}
+
+// grpcProxy returns the target of grpc-proxy.
+func (c *clients) grpcProxy() int { return len(c.members) }
+
+// drawTarget returns a random target.
+func (c *clients) drawTarget(random *rand.Rand) int { return random.IntN(len(c.of)) }
+
+// drawWatchTarget returns grpc-proxy, if there is one, half of the time, so that it has watches to merge.
+func (c *clients) drawWatchTarget(random *rand.Rand) int {
+	if len(c.of) > len(c.members) && random.IntN(2) == 0 {
+		return c.grpcProxy()
+	}
+	return random.IntN(len(c.members))
+}
+
+// name returns a target's name.
+func (c *clients) name(target int) string {
+	if target == c.grpcProxy() {
+		return grpcProxyName
+	}
+	return c.members[target].Name
 }
 
 // credentials are what a client shows to act as a user of a secure cluster; none without a CA.
@@ -77,9 +113,9 @@ func (c *clients) dial(url string, config clientv3.Config) (*clientv3.Client, er
 	return clientv3.New(config)
 }
 
-// get returns the client of a member that the writer or watcher with this number shares.
-func (c *clients) get(member, user int) *clientv3.Client {
-	return c.of[member][user%clientsPerMember]
+// get returns the client of a target that the writer or watcher with this number shares.
+func (c *clients) get(target, user int) *clientv3.Client {
+	return c.of[target][user%clientsPerMember]
 }
 
 // admin returns the client of a member for requests that need an administrator in a secure cluster.

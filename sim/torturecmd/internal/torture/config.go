@@ -65,22 +65,23 @@ func ParseFaults(text string) ([]Fault, error) {
 
 // Config is what a run does. A field's zero value is usable only where its comment says so; see Defaults.
 type Config struct {
-	Binary   string        // server under test
-	Dir      string        // for data and logs; must exist
-	Members  int           // 1 and more
-	Writers  int           // concurrent clients
-	Keys     int           // keys that they write to
-	Watchers int           // concurrent watchers
-	Rounds   int           // at most, on one cluster; 0: For decides
-	For      time.Duration // no round begins later than this; 0: Rounds decides
-	Length   time.Duration // of a round's load; healing and checks come on top
-	Seed     uint64        // of requests and faults
-	Faults   []Fault       // the kinds to draw from
-	Network  NetworkKind   // between members; "" is Proxies
-	Secure   bool          // certificates on both sides of every connection, users with passwords and roles
-	Each     bool          // a round goes on until the nemesis has done each of its actions once
-	Archive  bool          // a continuous backup runs and is killed, and its restores are compared with the cluster
-	Args     []string      // further flags for the servers
+	Binary    string        // server under test
+	Dir       string        // for data and logs; must exist
+	Members   int           // 1 and more
+	Writers   int           // concurrent clients
+	Keys      int           // keys that they write to
+	Watchers  int           // concurrent watchers
+	Rounds    int           // at most, on one cluster; 0: For decides
+	For       time.Duration // no round begins later than this; 0: Rounds decides
+	Length    time.Duration // of a round's load; healing and checks come on top
+	Seed      uint64        // of requests and faults
+	Faults    []Fault       // the kinds to draw from
+	Network   NetworkKind   // between members; "" is Proxies
+	Secure    bool          // certificates on both sides of every connection, users with passwords and roles
+	Each      bool          // a round goes on until the nemesis has done each of its actions once
+	Archive   bool          // a continuous backup runs and is killed, and its restores are compared with the cluster
+	GRPCProxy bool          // some writers and watchers connect through a grpc-proxy; excludes Secure
+	Args      []string      // further flags for the servers
 
 	OnRound  func(Round)  // called as each round ends; nil for nothing
 	OnStatus func(Status) // called about each second; nil for nothing

@@ -57,7 +57,7 @@
 // # Files, in reading order
 //
 //   - The run: config.go, run.go, round.go.
-//   - Load: clients.go and users.go (connections and logins), writer.go, watcher.go.
+//   - Load: clients.go and users.go (connections and logins), writer.go, watcher.go; grpc_proxy.go.
 //   - Faults: nemesis.go, churn.go, rolling.go, certificates.go; link_disk_faults.go and disks.go; slow_clients.go.
 //   - Network: network.go; then proxies.go, or namespaces_linux.go, device_linux.go, router.go and segment.go.
 //   - Checks: observer.go (tracks the leader), member_data.go, check.go, judge.go, report.go.

@@ -93,6 +93,9 @@ func (c Config) Command() string {
 	if c.Archive {
 		words = append(words, "--archive")
 	}
+	if c.GRPCProxy {
+		words = append(words, "--grpc-proxy")
+	}
 	if c.Each {
 		words = append(words, "--each")
 	}

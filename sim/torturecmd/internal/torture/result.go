@@ -43,6 +43,7 @@ type Round struct {
 	Faults     Counts
 	Revisions  int64         // by which the store advanced
 	Events     int           // received by all watchers
+	Proxied    Proxied       // zero without Config.GRPCProxy
 	Resumes    int           // of watchers
 	Elections  int           // terms that had a leader
 	Terms      uint64        // by which the term rose
@@ -82,6 +83,8 @@ func (r Result) Sum() Round {
 		sum.Errors.add(round.Errors)
 		sum.Revisions += round.Revisions
 		sum.Events += round.Events
+		sum.Proxied.Operations += round.Proxied.Operations
+		sum.Proxied.Events += round.Proxied.Events
 		sum.Resumes += round.Resumes
 		sum.Elections += round.Elections
 		sum.Terms += round.Terms
@@ -137,6 +140,9 @@ func (r Result) Text(w io.Writer) {
 		len(r.Rounds), r.Took.Round(time.Second), s.Load.Round(time.Second), s.Tally.OK, s.Tally.Ambiguous, s.Tally.Failed, s.Revisions)
 	fmt.Fprintf(w, "%d watch events in %d streams; %d elections; longest write outage %v, slowest recovery %v; checks took %v\n",
 		s.Events, s.Resumes, s.Elections, s.LongestGap.Round(time.Millisecond), s.Recovery.Round(time.Millisecond), s.CheckTook.Round(time.Millisecond))
+	if r.Config.GRPCProxy {
+		fmt.Fprintf(w, "%d acknowledged operations and %d watch events passed through grpc-proxy\n", s.Proxied.Operations, s.Proxied.Events)
+	}
 	fmt.Fprintf(w, "%d faults, including %d leader or whole-cluster kills:\n", s.Faults.Total(), s.Faults.Kills())
 	for _, kind := range s.Faults.kinds() {
 		fmt.Fprintf(w, "  %-20s %6d\n", kind, s.Faults[kind])

@@ -55,6 +55,7 @@ func (t *runner) oneRound(ctx context.Context, number int) (Round, error) {
 		out.Events += w.events
 		out.Resumes += w.resumes
 	}
+	out.Proxied = countProxied(writers, r.Watchers)
 	after, first, term := t.rig.observer.seen()
 	out.Elections, out.Terms = after-elections, term-max(t.lastTerm, first)
 	t.lastTerm = term
@@ -82,7 +83,7 @@ func (t *runner) load(ctx context.Context, number int, r *record) ([]*writer, *n
 	var writers []*writer
 	for i := range t.config.Writers {
 		w := &writer{id: i, round: number, keys: t.config.Keys, clients: t.rig.clients, random: t.random(number, i),
-			now: t.now, acks: &t.acks, member: i % len(t.rig.cluster.Members), known: map[string]int64{}, errors: Counts{}}
+			now: t.now, acks: &t.acks, target: i % len(t.rig.cluster.Members), known: map[string]int64{}, errors: Counts{}}
 		writers = append(writers, w)
 		wg.Go(func() { w.run(ctx) })
 	}
@@ -125,6 +126,11 @@ func (t *runner) heal(ctx context.Context, r *record) error {
 	}
 	if err := g.cluster.WaitReady(ctx); err != nil {
 		return t.notReady(err)
+	}
+	if t.grpcProxy != nil {
+		if err := t.grpcProxy.awaitRead(ctx, g.clients.get(g.clients.grpcProxy(), 0)); err != nil {
+			return err
+		}
 	}
 	// A write whose client has given up may still commit, so the data counts only if the
 	// revision is the same before and after it was read.

@@ -31,6 +31,11 @@ func Run(ctx context.Context, c Config) (Result, error) {
 		return Result{}, err
 	}
 	defer t.stop()
+	if c.GRPCProxy {
+		if err := t.startGRPCProxy(ctx); err != nil {
+			return Result{}, err
+		}
+	}
 	if c.Archive {
 		t.backup = &backup{rig: t.rig, config: c}
 		if err := t.backup.startFollower(); err != nil {
@@ -56,13 +61,14 @@ func Run(ctx context.Context, c Config) (Result, error) {
 
 // runner is what the rounds of a run share.
 type runner struct {
-	config   Config
-	rig      *rig
-	backup   *backup // nil without Config.Archive
-	start    time.Time
-	acks     atomic.Int64    // writes
-	lastTerm uint64          // the highest term of the last round
-	pending  []lin.Operation // see record.pending
+	config    Config
+	rig       *rig
+	backup    *backup    // nil without Config.Archive
+	grpcProxy *grpcProxy // nil without Config.GRPCProxy
+	start     time.Time
+	acks      atomic.Int64    // writes
+	lastTerm  uint64          // the highest term of the last round
+	pending   []lin.Operation // see record.pending
 
 	mu     sync.Mutex // guards the fields below, which Status reads
 	round  int
@@ -142,6 +148,9 @@ func (t *runner) connect(ctx context.Context) (*clients, error) {
 func (t *runner) stop() {
 	_ = t.rig.cluster.KillAll() // a member that has ended already is no error
 	_ = t.rig.clients.close()
+	if t.grpcProxy != nil {
+		t.grpcProxy.stop()
+	}
 	t.rig.network.Close()
 }
 

@@ -23,6 +23,7 @@ type watcher struct {
 	streams  []stream
 	resumes  int
 	events   int
+	proxied  int // events through grpc-proxy
 }
 
 // stream is one watch, from its start to its end.
@@ -78,12 +79,13 @@ func (w *watcher) drain(ctx context.Context, last int64) error {
 	return nil
 }
 
-// follow opens one stream through a random member. With until > 0 it ends once the stream has passed that revision; it
+// follow opens one stream through a random target. With until > 0 it ends once the stream has passed that revision; it
 // requests progress notifications, since the last revisions may concern other keys.
 func (w *watcher) follow(ctx context.Context, until int64) {
 	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
 	defer cancel()
-	client := w.clients.get(w.random.IntN(len(w.clients.members)), w.random.IntN(clientsPerMember))
+	target := w.clients.drawWatchTarget(w.random)
+	client := w.clients.get(target, w.random.IntN(clientsPerMember))
 	opts := []clientv3.OpOption{clientv3.WithRev(w.next), clientv3.WithPrevKV(), clientv3.WithCreatedNotify()}
 	if w.end != "" {
 		opts = append(opts, clientv3.WithRange(w.end))
@@ -100,6 +102,9 @@ func (w *watcher) follow(ctx context.Context, until int64) {
 				return
 			}
 			w.receive(&s, r)
+			if target == w.clients.grpcProxy() {
+				w.proxied += len(r.Events)
+			}
 		case <-ask.C:
 			if until > 0 {
 				_ = client.RequestProgress(ctx) // the next tick repeats a lost request

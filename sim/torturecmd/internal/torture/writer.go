@@ -32,12 +32,13 @@ type writer struct {
 	random  *rand.Rand
 	now     func() int64
 	acks    *atomic.Int64
-	member  int
+	target  int
 	writes  int
 	known   map[string]int64 // mod revision in the last answer
 	errors  Counts           // of operations that were not acknowledged, by text
 	out     []lin.Operation
 	tally   Tally
+	proxied int // acknowledged operations through grpc-proxy
 }
 
 // address matches the part of an error text that differs between members.
@@ -58,13 +59,16 @@ func (t *Tally) add(o Tally) {
 func (w *writer) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if w.random.IntN(50) == 0 {
-			w.member = w.random.IntN(len(w.clients.members))
+			w.target = w.clients.drawTarget(w.random)
 		}
 		op := w.do(w.draw())
 		switch op.Response.Outcome {
 		case lin.OK:
 			w.tally.OK++
 			w.remember(op)
+			if op.Member == grpcProxyName {
+				w.proxied++
+			}
 			if !readOnly(op.Request) {
 				w.acks.Add(1)
 			}
@@ -79,18 +83,18 @@ func (w *writer) run(ctx context.Context) {
 		}
 		if op.Response.Outcome != lin.OK {
 			w.errors[address.ReplaceAllString(op.Response.Error, "…")]++
-			w.member = w.random.IntN(len(w.clients.members))
+			w.target = w.clients.drawTarget(w.random)
 			pause(ctx, afterError)
 		}
 	}
 }
 
 func (w *writer) do(r lin.Request) lin.Operation {
-	op := lin.Operation{Client: w.id, Call: w.now(), Member: w.clients.members[w.member].Name, Request: r}
+	op := lin.Operation{Client: w.id, Call: w.now(), Member: w.clients.name(w.target), Request: r}
 	// Not the round's context: the end of the round would make the request ambiguous.
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
-	op.Response = send(ctx, w.clients.get(w.member, w.id), r)
+	op.Response = send(ctx, w.clients.get(w.target, w.id), r)
 	op.Return = w.now()
 	if op.Response.Outcome == lin.Ambiguous {
 		op.Return = lin.Never
