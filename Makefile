@@ -350,7 +350,7 @@ profile: ## record the CPU profile of the server and the simulator, with which t
 
 reference: ## generate the references of commands, configuration and conditions, and the patterns of embedded sources
 	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite
-	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast/app ./server/options ./server/internal/condition -rewrite
+	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast/app ./server/options ./server/internal/condition ./internal/test/guarantees -rewrite
 
 calibration: ## compare the simulator with real servers for each batching policy, and update bench/calibration.md (needs an idle machine; six minutes)
 	$(GO) run ./bench/figures -again -only calibration

@@ -14,6 +14,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
+// internal/test/guarantees tests every call at a real member that lags. These tests cover the cases that it can't stage.
+
 // staleFollower is a follower that applies no entry until a request waits for a linearizable view.
 type staleFollower struct {
 	*fakeBackend
@@ -87,31 +89,6 @@ func administration() map[string]guardedCall {
 // proposals counts the commands and membership changes that have left the service.
 func (b *fakeBackend) proposals() int { return b.proposed + len(b.changes) }
 
-func TestFormerAdministratorIsRefusedAtLaggingMember(t *testing.T) {
-	for loss, c := range map[string]struct {
-		change state.Body
-		want   error
-	}{
-		"deleted":      {&auth.UserDelete{Name: "eve"}, rpctypes.ErrGRPCInvalidAuthToken},
-		"new password": {&auth.UserPassword{Name: "eve"}, rpctypes.ErrGRPCInvalidAuthToken},
-		"role revoked": {&auth.UserRevoke{User: "eve", Role: "root"}, rpctypes.ErrGRPCPermissionDenied},
-		"no change":    {&auth.RoleAdd{Name: "unrelated"}, nil},
-	} {
-		for name, call := range administration() {
-			s := newTester(t)
-			s.authOn()
-			s.apply(&auth.UserGrant{User: "eve", Role: "root"})
-			follower := s.follower()
-			s.apply(c.change)
-			before := s.b.proposals()
-			err := call(as("eve"), follower)
-			if proposed := s.b.proposals() > before; err != c.want || proposed != (c.want == nil) {
-				t.Errorf("%s, %s: %v, proposed: %t; want %v", loss, name, err, proposed, c.want)
-			}
-		}
-	}
-}
-
 func TestLaggingMemberLearnsThatAuthIsOn(t *testing.T) {
 	for name, call := range administration() {
 		s := newTester(t)
@@ -149,42 +126,5 @@ func TestOnlyAdministrationConfirmsItsCaller(t *testing.T) {
 		if err := call(as("root"), follower); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-	}
-}
-
-func TestLeaseListAtLaggingMember(t *testing.T) {
-	s := newTester(t)
-	s.leases(1)
-	follower := s.follower()
-	s.leases(2)
-	s.apply(&state.LeaseRevokeRequest{ID: 1})
-	follower.noQuorum = true
-	list, err := NewService(follower).LeaseLeases(bg, &pb.LeaseLeasesRequest{})
-	refused(s, list, err, rpctypes.ErrGRPCTimeout)
-	follower.noQuorum = false
-	list, err = NewService(follower).LeaseLeases(bg, &pb.LeaseLeasesRequest{})
-	s.equal(ok(s, list, err).Leases, []*pb.LeaseStatus{{ID: 2}})
-}
-
-func TestComparisonsAtLaggingMember(t *testing.T) {
-	s := newTester(t)
-	isOwner := created([]byte("lock"), s.put("lock", "").Header.Revision)
-	for name, r := range map[string]*pb.TxnRequest{
-		"alone":              {Compare: isOwner},
-		"with a nested part": {Compare: isOwner, Success: ops(nested(nil, nil))},
-	} {
-		follower := s.follower()
-		follower.noQuorum = true
-		resp, err := NewService(follower).Txn(bg, r)
-		if err != rpctypes.ErrGRPCTimeout {
-			t.Errorf("%s, without a quorum: %v, %v", name, resp, err)
-		}
-	}
-	follower := s.follower()
-	deleted, err := s.svc.DeleteRange(bg, &pb.DeleteRangeRequest{Key: []byte("lock")})
-	ok(s, deleted, err)
-	resp, err := NewService(follower).Txn(bg, &pb.TxnRequest{Compare: isOwner})
-	if ok(s, resp, err).Succeeded {
-		t.Error("the follower confirms the former holder")
 	}
 }

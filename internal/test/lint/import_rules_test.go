@@ -560,6 +560,8 @@ var rules = map[string]rule{
 		"accesses Holdfast and etcd only through the Go client"},
 	"internal/test/fuzz": {[]string{rapid},
 		"turns the properties of any package into fuzz targets"},
+	"internal/test/guarantees": {nil,
+		"has only black-box tests"},
 	"internal/test/guest": {[]string{"internal/test/guest/agent", "internal/test/runner", "internal/testbed/checkout", "internal/testbed/proc"},
 		"builds the programs, and boots the guest that tests them"},
 	"internal/test/guest/agent": {[]string{"internal/test/guest/writelog", etcdAPI, grpc, xsys},
