@@ -138,7 +138,7 @@ func (s *layout) describeFile(name string) (FileRow, error) {
 	switch {
 	case name == superName:
 		row.Role = "super"
-	case slices.Contains(s.spares, name):
+	case isSpare:
 		row.Role = "spare"
 	case slices.Contains(s.maybeNewest, name):
 		row.Role = "unknown"

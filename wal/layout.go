@@ -147,6 +147,9 @@ func (s *layout) noteSuperDamage() {
 
 // classifyFiles sets s.spares and s.seqMax from the file names, and returns the segment numbers in ascending
 // order.
+//
+// A copy that was written over the directory can leave a segment and a spare with the same number. Such a spare is not
+// used, because recycling the segment replaces that file.
 func (s *layout) classifyFiles(names []string) []uint64 {
 	var seqs []uint64
 	s.seqMax = max(s.super.floor.At.Seq, s.super.start-1)
@@ -154,7 +157,7 @@ func (s *layout) classifyFiles(names []string) []uint64 {
 		seq, ok := parseName(name, segmentSuffix)
 		if ok {
 			seqs = append(seqs, seq)
-		} else if seq, ok = parseName(name, spareSuffix); ok {
+		} else if seq, ok = parseName(name, spareSuffix); ok && !slices.Contains(names, segmentName(seq)) {
 			s.spares = append(s.spares, name)
 		} else if seq, ok = parseName(name, newSuffix); ok {
 			s.spares = append(s.spares, name)
