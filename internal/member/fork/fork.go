@@ -90,7 +90,7 @@ func (l *Log) damagedWithinTerm(i raft.Index) bool {
 // Check returns an error that wraps [ErrAbandoned] if the snapshot that meta describes provably belongs to another
 // history than the WAL. dir is the member's snapshot directory.
 func (l *Log) Check(dir *snapshot.Dir, meta raft.SnapshotMeta) error {
-	if l.contradicts(meta) || l.baseContradicts(dir, meta) {
+	if l.contradicts(meta) || l.otherLineage(meta) || l.baseContradicts(dir, meta) {
 		return fmt.Errorf("snapshot %s is not used: %w", snapshot.FileName(meta.Last), ErrAbandoned)
 	}
 	return nil
@@ -117,6 +117,24 @@ func (l *Log) contradicts(meta raft.SnapshotMeta) bool {
 	}
 	sameTerm := func(first raft.EntryID) bool { return first.Index > at && first.Term == meta.Last.Term }
 	return at <= rec.HardState.Commit || TermAt(rec, at) == meta.Last.Term || slices.ContainsFunc(rec.Terms, sameTerm)
+}
+
+// otherLineage reports whether the snapshot's name matches an entry of the WAL, although the WAL has another lineage ID
+// at that entry. The stamps can't show that difference if the WAL no longer holds the first entry of a term.
+func (l *Log) otherLineage(meta raft.SnapshotMeta) bool {
+	rec, at := l.Recovered, meta.Last.Index
+	matchesLater := at > rec.Snapshot.Last.Index && TermAt(rec, at) == meta.Last.Term && len(l.Faults) == 0
+	if meta.Last != rec.Snapshot.Last && !matchesLater {
+		return false
+	}
+	own := rec.Snapshot.Config
+	for _, c := range rec.Configs {
+		if own.At.Index < c.At.Index && c.At.Index <= at {
+			own = c
+		}
+	}
+	ours, theirs := own.Config.Lineage.ID, meta.Config.Config.Lineage.ID
+	return ours != 0 && theirs != 0 && ours != theirs
 }
 
 // baseContradicts compares a snapshot with the snapshot that the WAL names, which has the stamps of the compacted entries.
