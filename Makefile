@@ -229,6 +229,7 @@ same-behavior: ## compare simulated runs between BASE=COMMIT and the working tre
 sim-operators: build ## simulate every sequence of up to DEPTH=3 operator actions, then random sequences for SEEDS
 	$(BIN)/holdfast sim operators --depth $(or $(DEPTH),3)
 	$(BIN)/holdfast sim operators --seeds $(SEEDS)
+	$(BIN)/holdfast sim operators --reverts --seeds $(SEEDS)
 
 sim-networks: build ## simulate every graph of who can dial whom among three and five members, then random changes for SEEDS
 	$(BIN)/holdfast sim operators --networks

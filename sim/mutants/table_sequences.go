@@ -11,7 +11,7 @@ var (
 	noLineageCheck = edit{"raft/dispatch.go", "if n.otherLineage(m) {", "if false {"}
 )
 
-// sequenceMutants each take out the fix of a recovery fault. A named sequence of operator actions must fail.
+// sequenceMutants each take out the fix of a recovery fault. A named or a random sequence of operator actions must fail.
 var sequenceMutants = []mutant{
 	{id: "140a", name: "a disk of another lineage is treated as an older copy", edits: []edit{noRelation},
 		tests: sequenceTests, run: "TestNamed/^twin$"},
@@ -84,4 +84,12 @@ var sequenceMutants = []mutant{
 	{id: "149f", name: "an empty member ignores its leader because of a report from a peer that has since been wiped", edits: []edit{
 		{"raft/peer_reports.go", "&& n.hasCurrentReports()", "&& false"},
 	}, tests: sequenceTests, run: "TestNamed/^reporter-wiped$"},
+	{id: "165", name: "a member on a reverted disk repeats its request IDs", edits: []edit{
+		{"server/replica/request_ids.go", "return nonce >> 9", "return 0"},
+		{"server/replica/request_ids.go", "return latest, later && ", "return latest, false && later && "},
+	}, tests: sequenceTests, run: "TestRandomReverts"},
+	{id: "166", name: "a snapshot of an abandoned history counts as a snapshot of the WAL's history", edits: []edit{
+		{"internal/member/fork/fork.go", "if l.contradicts(meta) || l.otherLineage(meta) || l.baseContradicts(dir, meta) {", "if false {"},
+		{"server/replica/abandoned_snapshots.go", "if len(c.unconfirmed) == 0 {", "if true {"},
+	}, tests: sequenceTests, run: "TestRandomReverts"},
 }

@@ -33,7 +33,7 @@ func (m *machine) revert() {
 	}
 	m.volume = m.copy.clone()
 	if c := m.w.contentOf(m.volume); c.last != nil {
-		m.w.reverted, m.w.suspect[c.Incarnation] = true, true
+		m.w.reverted, m.w.suspect[c.Incarnation], m.volume.reverted = true, true, true
 	} else {
 		m.w.wiped = true
 	}

@@ -32,6 +32,43 @@ func (w *world) votersAfter(e *entry) []*machine {
 	})
 }
 
+// servingBesideReverted returns a serving leader that a reverted machine must follow, on its older disk or after a rejoin.
+func (w *world) servingBesideReverted(m *machine) *process {
+	v := m.volume
+	if !v.reverted || !m.enabled || v.interrupted || m.holder() != m {
+		return nil
+	}
+	for _, q := range w.running() {
+		if !q.serves || q.Replica.Core.Status().Role != raft.Leader || !m.reaches(q.machine) {
+			continue
+		}
+		if row, _ := q.applied.rowAt(m); row.Voter && w.mayFollow(m, row, q.applied) {
+			return q
+		}
+	}
+	return nil
+}
+
+// mayFollow reports whether nothing on a machine's disk keeps the machine from serving as a member of a history.
+func (w *world) mayFollow(m *machine, row raft.Member, head *entry) bool {
+	c := w.contentOf(m.volume)
+	elsewhere := func(p *process) bool { return p.machine != m && p.Config.Member == row.ID }
+	early := c.last != nil && (c.known.config == nil || c.known.config.Lineage.ID == 0)
+	switch {
+	case c.Member != 0 && c.Member != uint64(row.ID), slices.ContainsFunc(w.running(), elsewhere):
+		return false
+	case c.Member == 0 && m.volume.damaged:
+		return false // snapshots without a WAL need an operator, because the WAL's volume may be unmounted
+	case early && c.Incarnation != row.Incarnation:
+		return false // the member waits a minute before it rejoins, and that wait can begin again
+	case len(w.heads) == 1 && !w.wiped:
+		return true
+	case early || c.last == nil || m.volume.damaged:
+		return false // the disk may belong to another history
+	}
+	return c.last.lineage == head.lineage && head.includes(c.known)
+}
+
 // mustResume reports whether the cluster has to continue from this machine's disk, whichever disks
 // were reverted. Every voter has just started on its own disk, all know one configuration to be
 // committed, and none has ever run beside a log that is more advanced than this one.

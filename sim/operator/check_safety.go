@@ -123,28 +123,44 @@ func (w *world) checkRead(p *process, view *state.View, before []*ack) {
 	for _, a := range before {
 		got, err := view.KV.Range(&mvcc.RangeRequest{Key: []byte(a.key)})
 		w.must(err)
-		switch {
-		case len(got.KVs) > 0:
-		case p.applied.includes(a.entry):
-			w.fail(missingWrite, "%v has applied %v, but a read lacks %s", p, a.entry, a.key)
-		case !p.applied.agrees(a.entry): // checkFork and checkFounding have judged the other history
-		case w.couldForget(p.applied) && w.witnessOf(p, a.entry, w.now) == nil:
-			w.limits.Forked = true
-		default:
-			w.fail(missingWrite, "a linearizable read on %v lacks %s, acknowledged at %v", p, a.key, a.entry)
+		if len(got.KVs) == 0 && !w.mayLack(p, a.entry) {
+			w.fail(missingWrite, "a linearizable read on %v at %v lacks %s, acknowledged at %v", p, p.applied, a.key, a.entry)
 		}
 	}
 }
 
-// checkReadOrder verifies that a read shows everything that an earlier read has shown, acknowledged or not.
-// With checkRead and one committed log, that makes the history linearizable.
-func (w *world) checkReadOrder(p *process, view *state.View, seen int64) {
-	got, err := view.KV.Range(&mvcc.RangeRequest{Key: []byte(keyPrefix)})
-	w.must(err)
-	if got.Revision < seen && !w.reverted && !w.wiped && len(w.heads) == 1 {
-		w.fail(missingWrite, "a linearizable read on %v shows revision %d, after an earlier read has shown %d", p, got.Revision, seen)
+// mayLack reports whether a linearizable read on p may lack the effect of a committed entry.
+func (w *world) mayLack(p *process, e *entry) bool {
+	switch {
+	case p.applied.includes(e):
+		return false
+	case !p.applied.agrees(e): // checkFork and checkFounding have judged the other history
+		return true
+	case w.couldForget(p.applied) && w.witnessOf(p, e, w.now) == nil:
+		w.limits.Forked = true
+		return true
 	}
-	w.readUpTo = max(w.readUpTo, got.Revision)
+	return false
+}
+
+// checkReadOrder verifies that a read shows everything that an earlier read of its history has shown, acknowledged or not.
+// With checkRead and one committed log, that makes the history linearizable.
+func (w *world) checkReadOrder(p *process, view *state.View, before []shownState) {
+	now := shownState{p.applied, view.Revision()}
+	for _, s := range before {
+		if now.revision < s.revision && !w.mayLack(p, s.entry) {
+			w.fail(missingWrite, "a linearizable read on %v shows revision %d, after an earlier read has shown %d", p, now.revision, s.revision)
+		}
+	}
+	if !slices.ContainsFunc(w.shown, now.within) {
+		earlier := func(s shownState) bool { return s.within(now) }
+		w.shown = append(slices.DeleteFunc(slices.Clone(w.shown), earlier), now) // pending reads hold the former list
+	}
+}
+
+// within reports whether a state is equal to another state of its history, or precedes that state.
+func (s shownState) within(later shownState) bool {
+	return s.revision <= later.revision && s.entry.lineage == later.entry.lineage && later.entry.includes(s.entry)
 }
 
 // checkHashVotes compares state hashes as the server does. Memory never fails in this world, so

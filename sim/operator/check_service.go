@@ -132,11 +132,17 @@ func (w *world) overdue() *Failure {
 		if !m.serving() && w.inMajority(m) {
 			return failure(unavailable, "%v belongs to an intact, connected majority, and does not serve", m)
 		}
+		if q := w.servingBesideReverted(m); q != nil && !m.serving() {
+			return failure(staysOut, "%v was reverted, and does not serve, although it reaches the serving leader %v", m, q)
+		}
 		if w.mustResume(m) && !w.refusesToResume(m) {
 			return failure(unavailable, "all voters have just started with one history, %v has the most advanced disk, and no member serves", m)
 		}
 	}
 	for _, p := range w.running() {
+		if p.ready && !p.serves {
+			return failure(onlyReady, "%v reports itself ready, and completes no write", p)
+		}
 		for _, q := range w.rivals(p, 0) {
 			if p.serves && p.mustYield(q) {
 				return failure(splitBrain, "%v serves as a sole voter, although the quorum of %v lists it", p, q)
@@ -164,7 +170,8 @@ func (p *process) alarmed() bool {
 func (p *process) checkConditions() {
 	mayCause := func(st step) bool {
 		return slices.Contains([]string{"wipe", "revert", "unmount", "swap", "force", "restore", "recover", "set-aside", "set-aside-killed",
-			"add", "misdirect", "clone", "move", "update", "damage-entry", "damage-snapshots"}, st.verb)
+			"add", "misdirect", "clone", "move", "update", "damage-entry", "damage-snapshots",
+			"revert-wal", "revert-superblock", "revert-snapshots", "overwrite"}, st.verb)
 	}
 	for _, c := range p.Monitor.Conditions(p.self()) {
 		p.w.logf("%v reports %v", p, c)

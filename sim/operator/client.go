@@ -48,7 +48,7 @@ func (p *process) write(value []byte, done func(ok bool)) {
 }
 
 func (p *process) read(done func(ok bool)) {
-	before, seen := p.w.acks, p.w.readUpTo
+	before, seen := p.w.acks, p.w.shown
 	p.submit(replica.Request{Kind: replica.Read}, func(r replica.Reply) {
 		if r.Err == nil {
 			p.w.checkRead(p, r.View, before)
@@ -61,13 +61,14 @@ func (p *process) read(done func(ok bool)) {
 // probe reads and writes through every member, and notes which members serve.
 func (w *world) probe() {
 	for _, p := range w.running() {
-		p.serves = false
+		p.ready, p.serves = false, false
 		p.checkConditions()
 	}
 	pending := 0
 	for _, p := range w.accessible() {
 		pending++
 		p.read(func(read bool) {
+			p.ready = read
 			p.write(nil, func(written bool) {
 				p.serves = read && written
 				pending--

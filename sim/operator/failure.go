@@ -32,6 +32,8 @@ var (
 	splitBrain    = check{sim.Unsafe, "sole voter"}
 	forcedWrongly = check{sim.Unsafe, "force"}
 	unavailable   = check{sim.Stuck, "majority serves"}
+	staysOut      = check{sim.Stuck, "reverted member serves"}
+	onlyReady     = check{sim.Stuck, "ready member writes"}
 	disconnected  = check{sim.Stuck, "two hops"}
 	uncanceled    = check{sim.Stuck, "canceled start"}
 	unexpected    = check{sim.Stuck, "expectation"}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // Limits tells which of the documented, unavoidable losses a run has met.
@@ -17,13 +19,25 @@ type Limits struct {
 	// Truncated: the last holder of a write dropped it, not knowing that it was committed.
 	Truncated bool
 	// Undetected: a history forked before it had a lineage ID, and the members merged the two
-	// sides or raised no alarm. The run ends at that point.
+	// sides or raised no alarm; or a member could not tell that its snapshot belongs to another
+	// history than its WAL. The run ends at that point.
 	Undetected bool
 }
 
 // undetectable reports whether a failure is the limit Undetected.
 func (w *world) undetectable(f *Failure) bool {
-	return w.forkedEarly && (f.Check == merged.name || f.Check == noAlarm.name)
+	return w.mixedBlindly || w.forkedEarly && (f.Check == merged.name || f.Check == noAlarm.name)
+}
+
+// mayMixHistories reports whether a volume may lack the evidence that its snapshots and its WAL belong to different
+// histories: a lineage has forked, or the WAL or a snapshot precedes the lineage ID.
+func (w *world) mayMixHistories(v *volume) bool {
+	log, err := wal.OpenSalvage(v.fs, w.logDir())
+	w.must(err)
+	defer log.Close()
+	early := log.Recovered().Snapshot.Config.Config.Lineage.ID == 0
+	w.eachSnapshot(v, dataDir, func(r *snapshot.Reader) { early = early || r.Meta().Config.Config.Lineage.ID == 0 })
+	return early || w.limits.Forked
 }
 
 // couldForget reports whether the operator has enabled a quorum to forget the successors of e:

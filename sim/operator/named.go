@@ -125,6 +125,10 @@ var named = []struct{ name, text string }{
 	{"majority-reverted", "fresh: stop 2,3 +0s; revert 2,3; start 2,3; refuses all; restart 1; complete all"},
 	// The old disks don't list member 4, which runs with every write.
 	{"reverted-beside-new-member", "fresh: stop 2; copy 2; start 2; stop 3; copy 3; start 3; copy 1; add 4; stop 1,2,3 +0s; revert 1,2,3 +0s; start 1,2,3 +30s; refuses all; restart 1,2,3 +30s; refuses all"},
+	// The snapshots of an earlier cluster return beside the WAL, and their names match that WAL's entries.
+	{"snapshots-of-other-lineage", "fresh seed=1093 tiny: wipe all; revert-snapshots 3; serves all"},
+	// A copy is written over the directory, which then has a segment and a spare with the same number.
+	{"segment-beside-its-spare", "fresh seed=258 tiny: stop 2; start 2; overwrite all; wipe 1"},
 	// A voter is missing, and its disk may be the most advanced.
 	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; complete all"},
 }

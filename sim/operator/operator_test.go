@@ -45,7 +45,7 @@ func TestNamed(t *testing.T) {
 		"sole-voter-beside-two": {Refounded: true}, "reporter-wiped-data-left": {Refounded: true},
 		"wiped-before-first-leader": {Refounded: true}, "wiped-after-unseen-leader": {Refounded: true}, "outvoted-by-other-history": {Refounded: true},
 		"reported-after-first-entry": {Refounded: true}, "superseded-at-transfer": {Refounded: true}, "best-disk-rejected-alone": {Refounded: true},
-		"superseded-by-recovery": {Refounded: true},
+		"superseded-by-recovery": {Refounded: true}, "snapshots-of-other-lineage": {Refounded: true},
 	}
 	var r Runner
 	for _, n := range named {
@@ -96,6 +96,14 @@ func TestRandomWithWALDirectoryAndCanceledStarts(t *testing.T) {
 	vary := strings.NewReplacer(":", " wal-dir:", "stop", "terminate")
 	for seed := range *seeds / 2 {
 		mustPass(t, &r, mustParse(t, vary.Replace(Random(0, seed+1).String())))
+	}
+}
+
+func TestRandomReverts(t *testing.T) {
+	t.Parallel()
+	var r Runner
+	for seed := range 3 * *seeds {
+		mustPass(t, &r, RandomReverts(0, seed+1))
 	}
 }
 

@@ -13,17 +13,20 @@ type oracle struct {
 	heads     []*entry          // the last committed entry of each history
 	snapshots map[uint64]*entry // by digest
 	placed    map[placement]bool
+	written   map[checksum]bool // the entries of all logs
 
-	writes   int    // submitted so far
-	acks     []*ack // in order of acknowledgement
-	readUpTo int64  // the highest revision that a read has shown
+	writes int          // submitted so far
+	acks   []*ack       // in order of acknowledgement
+	shown  []shownState // the latest state of each history that a read has shown
 
 	reverted, wiped, bitRot bool // what the operator has done to any disk
 	// suspect disks may refuse to serve: they are older copies, or sole voters that a quorum has superseded.
 	suspect map[raft.Incarnation]bool
 	// forkedEarly: a history forked, within the limits, before it had a lineage ID.
 	forkedEarly bool
-	limits      Limits
+	// mixedBlindly: a member started from a snapshot and a WAL of different histories, within the limits.
+	mixedBlindly bool
+	limits       Limits
 }
 
 // placement is the position at which a leader has put a write.
@@ -42,8 +45,17 @@ type ack struct {
 	truncated bool
 }
 
+// shownState is the state that a linearizable read has returned.
+type shownState struct {
+	entry    *entry
+	revision int64
+}
+
 func newOracle() oracle {
-	return oracle{root: &entry{}, snapshots: map[uint64]*entry{}, placed: map[placement]bool{}, suspect: map[raft.Incarnation]bool{}}
+	return oracle{
+		root: &entry{}, snapshots: map[uint64]*entry{}, placed: map[placement]bool{}, written: map[checksum]bool{},
+		suspect: map[raft.Incarnation]bool{},
+	}
 }
 
 // observeStart is called before recovery.Start, and its result after Start has succeeded.
@@ -60,6 +72,10 @@ func (w *world) observeStart(p *process) (opened func()) {
 		v.unread, v.interrupted, v.damaged = true, false, false
 		c := w.contentOf(v)
 		w.logf("%v runs as member %x of cluster %x on disk %x; its log ends at %v, committed up to %v", p, c.Member, c.Cluster, uint64(c.Incarnation), c.last, c.known)
+		if c.last == nil {
+			w.mixedBlindly = w.mayMixHistories(v)
+			w.fail(merged, "%v starts, although no snapshot on its disk belongs to the history of its WAL", p)
+		}
 		p.applied = c.last.upTo(raft.Index(p.Replica.Apply.State().AppliedIndex()))
 		if checkForce != nil {
 			checkForce()

@@ -28,7 +28,8 @@ type process struct {
 	home    *recovery.HomeFile
 
 	published bool   // clients are let in
-	serves    bool   // the last probe succeeded
+	ready     bool   // the last probe's linearizable read succeeded, as /readyz requires
+	serves    bool   // the last probe's read and write succeeded
 	expected  bool   // at some check of the network, no documented refusal has applied
 	applied   *entry // the position of the state machine
 }

@@ -1,8 +1,10 @@
 package operator
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -15,10 +17,34 @@ func Random(members int, seed uint64) Sequence {
 	}
 	o := newOutline(starts[r.IntN(len(starts))], members)
 	o.seed, o.tiny = seed, r.IntN(3) == 0
-	deck, haste := randomDeck(r), r.IntN(4)
+	return o.randomSteps(r, randomDeck(r))
+}
+
+// revertVerbs are the actions of RandomReverts. A verb's repetitions are its weight.
+const revertVerbs = `start start start stop stop restart restart unplug put write lead wipe
+	copy copy revert revert revert-wal revert-wal revert-superblock revert-snapshots overwrite`
+
+// RandomReverts is like [Random], but concentrates on copies of disks, and also puts back parts of them: the WAL, the
+// superblock or the snapshots, or a copy written over the directory. If members is 0, the cluster has three members.
+func RandomReverts(members int, seed uint64) Sequence {
+	r := rand.New(rand.NewPCG(seed, 3))
+	o := newOutline(fresh, cmp.Or(members, 3))
+	o.seed, o.tiny, o.walDir = seed, r.IntN(2) == 0, r.IntN(2) == 0
+	var deck []action
+	for verb := range strings.FieldsSeq(revertVerbs) {
+		if r.IntN(3) > 0 || verb == "start" || verb == "restart" {
+			deck = append(deck, *actionNamed(verb))
+		}
+	}
+	return o.randomSteps(r, deck)
+}
+
+// randomSteps draws the steps of a sequence from a deck of actions.
+func (o outline) randomSteps(r *rand.Rand, deck []action) Sequence {
+	haste := r.IntN(4)
 	for length := 5 + r.IntN(16); len(o.steps) < length; {
 		a := deck[r.IntN(len(deck))]
-		st := step{verb: a.verb, targets: randomTargets(r, a.arity, members+1), pause: settle}
+		st := step{verb: a.verb, targets: randomTargets(r, a.arity, o.members+1), pause: settle}
 		if r.IntN(4) < haste {
 			st.pause = time.Duration(r.IntN(1<<r.IntN(13))) * time.Millisecond
 		}

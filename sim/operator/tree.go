@@ -101,13 +101,30 @@ func (e *entry) rowAt(m *machine) (row raft.Member, found bool) {
 	return row, false
 }
 
-// extend returns the node of a log that continues parent with one entry.
-func (w *world) extend(parent *entry, next raft.Entry) (e *entry, isNew bool) {
-	for _, c := range parent.children {
+// checksum identifies an entry, whichever log precedes the entry.
+type checksum struct {
+	raft.EntryID
+	crc uint32
+}
+
+func checksumOf(e raft.Entry) checksum { return checksum{e.ID(), e.CRC} }
+
+// child returns the node that continues e with a given entry, or nil.
+func (e *entry) child(next raft.Entry) *entry {
+	for _, c := range e.children {
 		if c.EntryID == next.ID() && c.crc == next.CRC {
-			return c, false
+			return c
 		}
 	}
+	return nil
+}
+
+// extend returns the node of a log that continues parent with one entry.
+func (w *world) extend(parent *entry, next raft.Entry) (e *entry, isNew bool) {
+	if known := parent.child(next); known != nil {
+		return known, false
+	}
+	w.written[checksumOf(next)] = true
 	e = &entry{
 		EntryID: next.ID(), crc: next.CRC, parent: parent, depth: parent.depth + 1, created: w.now,
 		config: parent.config, lineage: parent.lineage, restored: parent.restored, keys: keysIn(next.Data),

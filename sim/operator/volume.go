@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"math"
 	"path"
 	"slices"
 
@@ -19,6 +20,7 @@ type volume struct {
 	unread bool // content must be read from the disk again
 
 	damaged     bool     // a bit was flipped, and no start has succeeded since
+	reverted    bool     // the disk, or a part of the disk, was put back from a copy
 	interrupted bool     // power failed during a start, so files may be halfway through a move
 	sawForce    bool     // the last start had --force-new-cluster
 	lastMachine *machine // of that start
@@ -64,8 +66,9 @@ func (w *world) read(v *volume, dir string) (c content) {
 		c.base = w.root
 	}
 	w.eachSnapshot(v, path.Join(dataDir, dir), func(r *snapshot.Reader) {
-		if id := r.Meta().Last; id == log.Last || id == prev || log.End(id) != id {
-			c.base = w.snapshots[r.Digest()]
+		id, covered := r.Meta().Last, w.snapshots[r.Digest()]
+		if (id == log.Last || id == prev || log.End(id) != id) && !w.contradicts(log, covered) {
+			c.base = covered
 		}
 	})
 	if c.last = c.base; c.base == nil {
@@ -82,13 +85,36 @@ func (w *world) read(v *volume, dir string) (c content) {
 	return c
 }
 
-// readAll returns the end of every log in a directory and below it, wherever data was set aside.
+// contradicts reports whether a WAL's entries belong to another history than the log that ends at e. A term and an
+// index don't suffice to tell, because a reverted disk can repeat both.
+func (w *world) contradicts(log *wal.Salvage, e *entry) bool {
+	if e == nil {
+		return false
+	}
+	entries := log.Intact(wal.Wanted{First: 1, Last: e.Index + 1}, math.MaxInt)
+	for _, held := range slices.Backward(entries) {
+		if held.Index <= e.Index {
+			e = e.upTo(held.Index)
+		}
+		written := w.written[checksumOf(held)]
+		if held.Index == e.Index && e.crc != held.CRC || held.Index > e.Index && written && e.child(held) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// readAll returns the end of every log and snapshot in a directory and below it, wherever data was set aside.
 func (w *world) readAll(v *volume, dir string) (ends []*entry) {
 	names, _ := v.fs.List(path.Join(w.logDir(), dir)) // a file has no names
 	if slices.Contains(names, "super") {
 		ends = append(ends, w.read(v, dir).last)
 	}
-	for _, name := range names {
+	w.eachSnapshot(v, path.Join(dataDir, dir), func(r *snapshot.Reader) { ends = append(ends, w.snapshots[r.Digest()]) })
+	beside, _ := v.fs.List(path.Join(dataDir, dir))
+	names = append(names, beside...)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
 		if path.Ext(name) == "" {
 			ends = append(ends, w.readAll(v, path.Join(dir, name))...)
 		}

@@ -27,6 +27,9 @@ failure prints it or by its name, is replayed with a trace.
 34 undirected graphs of five, with each first leader, each following graph, restarts,
 and a running copy of a disk. With --seeds, it changes the network at random.
 
+--reverts makes the random sequences concentrate on copies of disks. They also put back
+only the WAL, the superblock or the snapshots, and write a copy over a directory.
+
 Exit codes: 0 passed, 10 the code under test crashed, 11 a safety check failed, 12 a
 cluster did not serve, or a run did not finish.`
 
@@ -44,6 +47,7 @@ type operatorFlags struct {
 	simFlags
 	depth, members int
 	networks       bool
+	reverts        bool
 }
 
 func newSimOperators() *cobra.Command {
@@ -56,7 +60,8 @@ func newSimOperators() *cobra.Command {
 	fs.IntVar(&f.depth, "depth", 2, "run every sequence of up to this many actions")
 	fs.StringVar(&f.seeds, "seeds", "", "run the random sequences of the seeds A..B instead")
 	fs.BoolVar(&f.networks, "networks", false, "run sequences of partial partitions instead")
-	fs.IntVar(&f.members, "members", 0, "initial number of members, 3 or 5 (0: both with --seeds, otherwise three)")
+	fs.BoolVar(&f.reverts, "reverts", false, "with --seeds, run sequences of whole and partial reverts of disks instead")
+	fs.IntVar(&f.members, "members", 0, "initial number of members, 3 or 5 (0: both with --seeds, but three with --reverts or without --seeds)")
 	fs.IntVar(&f.workers, "workers", runtime.NumCPU(), "number of concurrent runs")
 	fs.Lookup("workers").DefValue = "one for each core"
 	fs.BoolVar(&f.keepGoing, "keep-going", false, "continue after a failure")
@@ -72,6 +77,8 @@ func (f *operatorFlags) check(c *cobra.Command, replay bool) error {
 		return errors.New("a sequence determines the whole run; omit --depth, --seeds, --members and --networks")
 	case given("depth") && f.networks:
 		return errors.New("--depth and --networks select different sequences: give only one of them")
+	case f.reverts && (f.networks || !given("seeds")):
+		return errors.New("--reverts selects random sequences: give --seeds, and omit --networks")
 	case given("depth") && given("seeds"):
 		return errors.New("--depth and --seeds select different sequences: give only one of them")
 	case given("seeds") && f.seeds == "":
@@ -118,6 +125,9 @@ func (f *operatorFlags) sequences(args []string) (all iter.Seq[operator.Sequence
 	random := operator.Random
 	if f.networks {
 		random = operator.RandomNetwork
+	}
+	if f.reverts {
+		random = operator.RandomReverts
 	}
 	first, last, err := f.span()
 	return func(yield func(operator.Sequence) bool) {

@@ -29,6 +29,8 @@ func TestSimOperators(t *testing.T) {
 	}{
 		{[]string{"--depth=0"}, "3 passed, 0 failed", 0},
 		{[]string{"--seeds=3..4", "--members=5"}, "2 passed, 0 failed", 0},
+		{[]string{"--reverts", "--seeds=3..4"}, "2 passed, 0 failed", 0},
+		{[]string{"--reverts"}, "", cli.ExitUsage},
 		{[]string{"twin"}, "== remount 1", 0},
 		{[]string{"fresh: stop 3; serves 3"}, "sim operators 'fresh: stop 3; serves 3'", 12},
 		{[]string{"fresh: halt 3"}, "", cli.ExitUsage},
