@@ -19,6 +19,11 @@ func (w *world) spreadHorizon() {
 	for _, p := range running {
 		furthest = slices.MaxFunc([]raft.EntryID{furthest, p.volume.horizon, p.volume.last.EntryID}, compareEnds)
 	}
+	for _, m := range w.machines {
+		if v := m.volume; m.process != nil && v.reverted && v.damaged { // a waiting member reports the commits in its newer files
+			furthest = slices.MaxFunc([]raft.EntryID{furthest, v.horizon}, compareEnds)
+		}
+	}
 	for _, p := range running {
 		p.volume.horizon = furthest
 	}

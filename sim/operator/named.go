@@ -129,6 +129,10 @@ var named = []struct{ name, text string }{
 	{"snapshots-of-other-lineage", "fresh seed=1093 tiny: wipe all; revert-snapshots 3; serves all"},
 	// A copy is written over the directory, which then has a segment and a spare with the same number.
 	{"segment-beside-its-spare", "fresh seed=258 tiny: stop 2; start 2; overwrite all; wipe 1"},
+	// No member has a usable snapshot at first, so member 1 builds a snapshot from its peers' entries.
+	{"snapshot-rebuilt", "fresh seed=31000126 tiny wal-dir: restart 2; wipe 1 +790ms; wipe 3; revert-wal all; copy 3 +313ms; revert-wal 3; revert-snapshots all"},
+	// Member 3 has heard of later commits from the partly reverted member 2, and must restart before older disks may continue.
+	{"witness-partly-reverted", "fresh seed=31000257: revert-wal 2; unplug 1; revert-superblock 2; wipe 1; revert 3; overwrite 1; start 1; revert 1,2; refuses all; restart 3; serves all"},
 	// A voter is missing, and its disk may be the most advanced.
 	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; complete all"},
 }

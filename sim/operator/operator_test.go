@@ -45,7 +45,7 @@ func TestNamed(t *testing.T) {
 		"sole-voter-beside-two": {Refounded: true}, "reporter-wiped-data-left": {Refounded: true},
 		"wiped-before-first-leader": {Refounded: true}, "wiped-after-unseen-leader": {Refounded: true}, "outvoted-by-other-history": {Refounded: true},
 		"reported-after-first-entry": {Refounded: true}, "superseded-at-transfer": {Refounded: true}, "best-disk-rejected-alone": {Refounded: true},
-		"superseded-by-recovery": {Refounded: true}, "snapshots-of-other-lineage": {Refounded: true},
+		"superseded-by-recovery": {Refounded: true}, "snapshots-of-other-lineage": {Refounded: true}, "witness-partly-reverted": {Forked: true},
 	}
 	var r Runner
 	for _, n := range named {

@@ -68,7 +68,11 @@ func (w *world) observeStart(p *process) (opened func()) {
 		v.sawForce = false
 	}
 	before, interrupted := w.contentOf(v).last, v.interrupted
+	w.spreadHorizon()
 	return func() {
+		if v.damaged {
+			w.noteRebuilt(v)
+		}
 		v.unread, v.interrupted, v.damaged = true, false, false
 		c := w.contentOf(v)
 		w.logf("%v runs as member %x of cluster %x on disk %x; its log ends at %v, committed up to %v", p, c.Member, c.Cluster, uint64(c.Incarnation), c.last, c.known)

@@ -155,6 +155,18 @@ func (w *world) noteSnapshots(v *volume, e *entry) {
 	})
 }
 
+// noteRebuilt records the snapshot that a repair has built from its peers' entries. Reads check that snapshot's content.
+func (w *world) noteRebuilt(v *volume) {
+	w.eachSnapshot(v, dataDir, func(r *snapshot.Reader) {
+		for _, head := range slices.Backward(w.heads) {
+			e := head.upTo(r.Meta().Last.Index)
+			if w.snapshots[r.Digest()] == nil && e.EntryID == r.Meta().Last {
+				w.snapshots[r.Digest()] = e
+			}
+		}
+	})
+}
+
 // snapshotAt returns the log that one of a volume's snapshots covers.
 func (w *world) snapshotAt(v *volume, last raft.EntryID) (e *entry) {
 	w.eachSnapshot(v, dataDir, func(r *snapshot.Reader) {
