@@ -46,6 +46,15 @@ type DataCheck struct {
 	Missing []string `json:"missing,omitempty"`
 	// LaterStart is as in Recovery.
 	LaterStart string `json:"later_start,omitempty"`
+	// OutdatedWAL is true if the later start is certain. LastWALDir is then the WAL directory of that
+	// start, if the directory is recorded and is not the one that was read.
+	OutdatedWAL bool   `json:"outdated_wal,omitempty"`
+	LastWALDir  string `json:"last_wal_dir,omitempty"`
+	// SnapshotAhead is true if the data above is from a snapshot that ends after the WAL. A start
+	// continues from the WAL, so only a peer can bring the snapshot's later entries back.
+	SnapshotAhead bool `json:"snapshot_ahead,omitempty"`
+	// OtherVoters is true if the cluster has a voter besides this member.
+	OtherVoters bool `json:"other_voters,omitempty"`
 
 	Log       LogCheck          `json:"log"`
 	Snapshots []SnapshotCheck   `json:"snapshots"`
@@ -137,7 +146,10 @@ func (d DataDirs) check(fs disk.FS) (DataCheck, error) {
 		return DataCheck{}, disk.AfterReadErrors(reads.Failed(), err)
 	}
 	c := d.describe(found)
-	c.LaterStart, c.Missing = d.laterStart(fs, c.Missing)
+	c.LaterStart, c.OutdatedWAL = d.folder(fs).LaterStart()
+	if c.OutdatedWAL {
+		c.Missing, c.LastWALDir = append(c.Missing, writesOfLaterStart), d.folder(fs).LastWALDir()
+	}
 	if c.ReadErrors = reads.Failed(); c.ReadErrors != nil && c.Reason != "" {
 		c.Reason = disk.ErrUnreadable.Error()
 	}
@@ -175,7 +187,7 @@ func (d DataDirs) describe(found *replica.Checkup) DataCheck {
 		DataDir: d.Data, WALDir: d.Log, SetAside: setAsideName(d.Data),
 		Member: hexID(found.Member), Cluster: settings.Hex(found.Cluster), Members: len(config.Members), Starts: found.Log.Super.Boot,
 		Term: uint64(found.Last.Term), Index: uint64(found.Last.Index), Revision: found.Revision, Committed: found.Committed, Missing: found.Missing,
-		Log: describeLog(found.Log), Lineage: settings.Hex(config.Lineage.ID),
+		Log: describeLog(found.Log), Lineage: settings.Hex(config.Lineage.ID), SnapshotAhead: found.SnapshotAhead,
 	}
 	if v := found.View(); v != nil {
 		c.Keys = v.KV.Keys()
@@ -201,13 +213,13 @@ func (c *DataCheck) judge(why error, config raft.Configuration) {
 	if why != nil {
 		c.Reason = reasonOf(why)
 	}
-	others := slices.ContainsFunc(config.Members, func(m raft.Member) bool { return m.Voter && hexID(m.ID) != c.Member })
+	c.OtherVoters = slices.ContainsFunc(config.Members, func(m raft.Member) bool { return m.Voter && hexID(m.ID) != c.Member })
 	switch {
 	case why == nil && !c.Damaged() && len(c.Log.Other) == 0:
 		c.Verdict = DataStarts
 	case why == nil:
 		c.Verdict = DataMends
-	case replica.Forgetful(why) && others:
+	case replica.Forgetful(why) && c.OtherVoters:
 		c.Verdict, c.Repairable = DataNeedsCluster, replica.Repairable(why)
 	default:
 		c.Verdict = DataNeedsOperator

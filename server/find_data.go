@@ -21,14 +21,7 @@ func FindData(dir, logDir string) (DataDirs, error) {
 	fs := disk.ReadOnly{}
 	d := DataDirs{Data: filepath.Clean(dir), Log: logDir}
 	if logDir != "" {
-		if setAsideName(logDir) == "" {
-			d.Log = filepath.Join(logDir, setAsideName(dir))
-		}
-		exists, err := holdsMember(fs, d)
-		if err == nil && !exists {
-			err = fmt.Errorf("%w: %s; to read snapshots without a WAL: holdfast salvage --without-log", wal.ErrNew, d.Log)
-		}
-		return d, err
+		return findWithLog(fs, d)
 	}
 	places := []string{d.Data}
 	for at := d.Data; isInner(filepath.Base(at)); at = filepath.Dir(at) {
@@ -52,6 +45,35 @@ func FindData(dir, logDir string) (DataDirs, error) {
 		}
 	}
 	return d, explainMissing(fs, d.Data)
+}
+
+// findWithLog is FindData for a member with --wal-dir.
+func findWithLog(fs disk.FS, d DataDirs) (DataDirs, error) {
+	if setAsideName(d.Log) == "" && !holdsCopyOfWAL(fs, d) {
+		d.Log = filepath.Join(d.Log, setAsideName(d.Data))
+	}
+	exists, err := holdsMember(fs, d)
+	switch {
+	case err != nil || exists:
+		return d, err
+	case setaside.HasWAL(d.Data):
+		return d, fmt.Errorf("%w: %s; %s has a WAL, which the command reads without --wal-dir", wal.ErrNew, d.Log, d.Data)
+	case hasSnapshots(fs, d.Data):
+		return d, fmt.Errorf("%w: %s; to read snapshots without a WAL, run %s", wal.ErrNew, d.Log, salvageWithoutLog(d.Data))
+	}
+	return d, fmt.Errorf("%w: %s; check both paths", wal.ErrNew, d.Log)
+}
+
+// holdsCopyOfWAL reports whether both directories hold the same WAL. A command that lacked --wal-dir sets the
+// snapshots aside with the leftover original, while the current WAL stays in place.
+func holdsCopyOfWAL(fs disk.FS, d DataDirs) bool {
+	leftover, leftoverErr := wal.Identify(fs, d.Data)
+	current, currentErr := wal.Identify(fs, d.Log)
+	return leftoverErr == nil && currentErr == nil && leftover == current
+}
+
+func salvageWithoutLog(dir string) string {
+	return "`holdfast salvage " + shellPath(dir) + " FILE --without-log`"
 }
 
 // setAsideName returns the name of the set-aside data in dir, or "" if dir holds other data.
@@ -91,7 +113,7 @@ func explainMissing(fs disk.FS, dir string) error {
 		return fmt.Errorf("%w: %s; add the member's --wal-dir if it has one, or pass a directory of set-aside data such as %s", wal.ErrNew, dir, copies[len(copies)-1].Paths[0])
 	}
 	if hasSnapshots(fs, dir) {
-		return fmt.Errorf("%w: %s has only snapshots; add the member's --wal-dir. If the WAL is lost, run holdfast salvage --without-log", wal.ErrNew, dir)
+		return fmt.Errorf("%w: %s has only snapshots; add the member's --wal-dir. If there is no WAL, run %s", wal.ErrNew, dir, salvageWithoutLog(dir))
 	}
 	for _, name := range names {
 		if exists, err := wal.Exists(fs, filepath.Join(dir, name)); err == nil && exists {

@@ -178,19 +178,17 @@ func (d DataDirs) locked(f func(disk.FS) error) error {
 
 func (d DataDirs) salvage(fs disk.FS) (*replica.Salvaged, Recovery, error) {
 	found, r, err := readSalvaged(fs, func(fs disk.FS) (*replica.Salvaged, error) { return replica.Salvage(fs, d.Data, d.log()) })
-	if err == nil {
-		r.LaterStart, r.Missing = d.laterStart(fs, r.Missing)
+	if err != nil {
+		return nil, r, err
 	}
-	return found, r, err
+	var certain bool
+	if r.LaterStart, certain = d.folder(fs).LaterStart(); certain {
+		r.Missing = append(r.Missing, writesOfLaterStart)
+	}
+	return found, r, nil
 }
 
-// laterStart returns the evidence of a start on a newer WAL. If that start is certain, its writes are added to missing.
-func (d DataDirs) laterStart(fs disk.FS, missing []string) (string, []string) {
-	text, certain := d.folder(fs).LaterStart()
-	if certain {
-		missing = append(missing, "any writes since the member began to use a newer WAL (check --wal-dir)")
-	}
-	return text, missing
-}
+// writesOfLaterStart is missing if the member has certainly run on a newer WAL.
+const writesOfLaterStart = "any writes since the member began to use a newer WAL (check --wal-dir)"
 
 func hexID(id raft.NodeID) string { return settings.Hex(uint64(id)) }

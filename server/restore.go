@@ -33,6 +33,9 @@ type Restored struct {
 	// snapshot, and ImportOptions.RaiseRevision is 0. An earlier restore may then have used the
 	// same revisions.
 	RevisionsMayRepeat bool
+	// LaterStart describes evidence that the restore lacked the member's WAL directory, and has set
+	// aside only an outdated WAL. LastWALDir is that directory, if it is recorded.
+	LaterStart, LastWALDir string
 }
 
 // RestoreSnapshot makes the data of a stopped member anew from a snapshot, with the settings

@@ -43,13 +43,15 @@ func (s *Server) checkSecondWAL() error {
 		return nil // recovery handles a missing or unreadable WAL, and completes a move
 	}
 	if config, _ := wal.LastKnown(s.fs, dir); second == used || config.Lineage.ID == 0 && config.Lineage.Origin != raft.Restored {
-		s.log.Warn("the data directory holds a second WAL, which is not used; if a restore lacked --wal-dir, repeat the restore with that flag, otherwise move super, *.wal and *.spare out of the data directory",
-			"data-dir", dir, "wal-dir", walDir)
+		s.log.Warn("the data directory holds a second WAL, which is not used; if a restore lacked --wal-dir, repeat the restore with that flag. "+
+			"If the member has run without --wal-dir since the WAL was copied, only the second WAL has those writes: stop the member now, and run the command, which saves them. "+
+			"Then move super, *.wal and *.spare from the data directory to a new directory, and keep those files",
+			"data-dir", dir, "wal-dir", walDir, "command", "holdfast salvage "+shellPath(dir)+" FILE")
 		return nil
 	}
 	return fmt.Errorf("--data-dir %s and --wal-dir %s hold different WALs, for example after a restore or a start without --wal-dir: "+
 		"repeat the restore with --wal-dir, or compare `holdfast check %s` with and without --wal-dir; to use the WAL directory, "+
-		"move super, *.wal and *.spare out of the data directory; to use the other WAL, omit --wal-dir", dir, walDir, shellPath(dir))
+		"save the other WAL's data with `holdfast salvage %[3]s FILE`, and move super, *.wal and *.spare from the data directory to a new directory; to use the other WAL, omit --wal-dir", dir, walDir, shellPath(dir))
 }
 
 // explainMixedCopy names the ordinary causes of an incomplete WAL. The start is refused all the same,

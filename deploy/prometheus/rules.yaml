@@ -153,7 +153,7 @@ groups:
         annotations:
           runbook_url: file:///usr/share/doc/holdfast/docs/monitoring.md#holdfastsetasidedata
           summary: Member {{ $labels.instance }} of {{ $labels.job }} keeps {{ $value | humanize1024 }}B of set-aside data
-          description: The data is from before a rejoin, reset, recovery or restore. Once you have verified that the cluster is missing no data, run holdfast set-aside delete DIR.
+          description: The data is from before a rejoin, reset, recovery or restore, or a revert of the WAL. Once you have verified that the cluster is missing no data, run holdfast set-aside delete DIR.
 
       - alert: HoldfastDiskHangs
         expr: (holdfast_disk_write_under_way_seconds{job=~".*holdfast.*"} or holdfast_disk_write_under_way_seconds{app_kubernetes_io_name="holdfast"}) > 10

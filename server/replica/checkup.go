@@ -20,6 +20,9 @@ type Checkup struct {
 	// Start is the error that [Open] would return for these directories, or nil if the member could start. Pass the
 	// error to [Forgetful] to learn whether the member could recover by rejoining its cluster.
 	Start error
+	// SnapshotAhead is true if Salvaged is from a snapshot that ends after the WAL, whereas a start would continue from
+	// the WAL.
+	SnapshotAhead bool
 
 	// Salvaged describes the data that can be read.
 	Salvaged
@@ -49,6 +52,8 @@ func Check(fs vfs.FS, dir, logDir string) (*Checkup, error) {
 	if c.Start == nil {
 		c.Start = unreadable
 	}
+	// If the WAL is corrupt, a start continues from the snapshot that covers the damage.
+	c.SnapshotAhead = c.Start == nil && log.Corrupt == nil && c.Last.Index > log.Last.Index
 	return c, nil
 }
 

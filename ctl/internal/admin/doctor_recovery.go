@@ -121,7 +121,12 @@ func (d *doctor) checkSetAside() {
 	}
 	for _, c := range copies {
 		found := fmt.Sprintf("%s of old data in %s", cli.BytesText(c.Bytes), strings.Join(c.Paths, " and "))
+		check, salvage := advice.ReadSetAside(dataDir, walDir, c.Name, setaside.HasWAL)
+		read := check + " shows"
+		if check == "" {
+			read = salvage + " saves"
+		}
 		d.addCoded(levelNotice, "set-aside", reason.Condition{Code: reason.SetAsideData, Text: found},
-			fmt.Sprintf("holdfast check %s shows the data. Once you know that the cluster lacks nothing: holdfast set-aside delete %s %s", advice.DirArgs(dataDir, walDir, c.Name), advice.DirArgs(dataDir, walDir, ""), c.Name))
+			fmt.Sprintf("%s the data. Once you know that the cluster lacks nothing: holdfast set-aside delete %s %s", read, advice.DirArgs(dataDir, walDir, ""), c.Name))
 	}
 }

@@ -19,7 +19,7 @@ const Vouch = "make sure that no copy of the member runs, and restart the member
 
 // The two ways out for a member whose history is not that of its peers.
 const (
-	keepData       = "don't delete this member's data; holdfast check DIR shows its content once the member is stopped"
+	keepData       = "don't delete this member's data; once the member is stopped, holdfast check DIR shows its content, and holdfast salvage DIR FILE saves it"
 	keepOwnHistory = "stop all members; run holdfast recover DIR on this member and start it; then run holdfast recover --set-aside DIR on the others and start them, after holdfast member add if this member doesn't list them"
 	joinTheOthers  = "if the others have the right data: stop this member and run " + SetAside +
 		"\nneither way deletes data: holdfast salvage exports the side that was set aside"
@@ -122,4 +122,16 @@ func DirArgs(data, wal, name string) string {
 		words += " --wal-dir " + cli.Quoted(wal)
 	}
 	return words
+}
+
+// ReadSetAside returns the commands that inspect and save the named set-aside data. check is empty if the data has no WAL.
+func ReadSetAside(data, wal, name string, hasWAL func(dir string) bool) (check, salvage string) {
+	if wal != "" && !hasWAL(filepath.Join(wal, name)) {
+		wal = ""
+	}
+	dirs := DirArgs(data, wal, name)
+	if wal == "" && !hasWAL(filepath.Join(data, name)) {
+		return "", "holdfast salvage " + dirs + " FILE --without-log"
+	}
+	return "holdfast check " + dirs, "holdfast salvage " + dirs + " FILE"
 }

@@ -53,6 +53,7 @@ be intact, so check the disk first.`,
 			return walError(err)
 		}
 		warnOfLaterStart(cmd, c.LaterStart)
+		noteCatchUp(cmd.ErrOrStderr(), &c)
 		return printCheck(p, &c)
 	})
 	return cmd
@@ -174,6 +175,12 @@ func verdictText(c *server.DataCheck) string {
 	if len(c.ReadErrors) > 0 && c.Reason == "" {
 		return "the member can start, but the disk returned I/O errors; check the disk's health"
 	}
+	switch {
+	case c.OutdatedWAL && c.Reason == "":
+		return "the WAL is outdated: a start on this WAL may lack acknowledged writes"
+	case startDropsSnapshot(c):
+		return fmt.Sprintf("a start would continue from the WAL, without the snapshot's entries %d to %d; the WAL was probably put back from an older copy", c.Log.Last+1, c.Index)
+	}
 	switch c.Verdict {
 	case server.DataStarts:
 		return "the member can start; nothing is damaged"
@@ -205,7 +212,17 @@ func writeNext(w io.Writer, c *server.DataCheck) {
 	case len(c.Snapshots) == 0 && c.Log.First > 1:
 		fmt.Fprintf(w, "first      %s has no snapshot at all: check that it is the member's --data-dir, and that its volume is mounted\n", c.DataDir)
 	}
-	writeRepair(w, c, dir)
+	switch {
+	case c.OutdatedWAL:
+		writeNewerWAL(w, c, dir)
+	case startDropsSnapshot(c):
+		writeKeepSnapshot(w, c, dir)
+	case c.LaterStart != "":
+		fmt.Fprintln(w, "first      make sure that this is the member's current WAL: check --wal-dir, and that the WAL is no older copy")
+		writeRepair(w, c, dir)
+	default:
+		writeRepair(w, c, dir)
+	}
 }
 
 // setAsideRoot returns the member's directory that contains set-aside data, or "" for "".
@@ -243,14 +260,18 @@ func writeRepair(w io.Writer, c *server.DataCheck, dir string) {
 			fmt.Fprintln(w, "next       no key can be read without a snapshot; restore your last backup: holdfast restore --help")
 			return
 		}
-		accept := ""
-		if len(c.Missing) > 0 {
-			accept = "--accept-loss "
-		}
 		fmt.Fprintf(w, `next       compare the remaining data, up to revision %d, with your last backup; to continue with this data:
-             holdfast recover %s%s
+             %s
            or save it as a snapshot file:
              holdfast salvage %s FILE
-`, c.Revision, accept, dir, dir)
+`, c.Revision, recoverCommand(c, dir), dir)
 	}
+}
+
+// recoverCommand returns the command that continues from the checked data.
+func recoverCommand(c *server.DataCheck, dir string) string {
+	if len(c.Missing) > 0 {
+		return "holdfast recover --accept-loss " + dir
+	}
+	return "holdfast recover " + dir
 }

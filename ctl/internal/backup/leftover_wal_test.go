@@ -2,6 +2,7 @@ package backup
 
 import (
 	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -73,4 +74,46 @@ func TestLeftoverWALIsNoticed(t *testing.T) {
 	m.put("later", m.wal)
 	m.setPlace("")
 	m.expect("", "records 2 starts", true)
+}
+
+func TestCheckAdvisesNoStartOnLeftoverWAL(t *testing.T) {
+	m := newLeftoverWAL(t)
+	text := expectRun(t, "check "+m.data, 0, "don't start the member on this WAL")
+	if strings.Contains(text, "as before") || strings.Contains(text, "nothing is damaged") {
+		t.Errorf("check advises a start on the outdated WAL:\n%s", text)
+	}
+	expectRun(t, advised(t, text, "check"), 0, " 2 keys", "start the member as before")
+	m.setPlace("")
+	expectRun(t, "check "+m.data, 0, "make sure that this is the member's current WAL")
+	expectRun(t, advised(t, text, "recover"), 0)
+}
+
+func TestRestoreNoticesLeftoverWAL(t *testing.T) {
+	m := newLeftoverWAL(t)
+	file := filepath.Join(t.TempDir(), "old.db")
+	expectRun(t, "salvage "+m.data+" "+file, 0, " 1 key")
+	restore := func(flags ...string) string {
+		var stderr strings.Builder
+		root := program.Root()
+		root.SetOut(io.Discard)
+		root.SetErr(&stderr)
+		root.SetArgs(append([]string{"restore", file, "--data-dir", m.data}, flags...))
+		must(0, root.Execute())
+		return stderr.String()
+	}
+	expectRun(t, advised(t, restore(), "salvage"), 0, " 2 keys")
+	expectRun(t, advised(t, expectRun(t, "set-aside list --wal-dir "+m.wal+" "+m.data, 0), "check"), 0, " 1 key")
+	if text := restore("--wal-dir", m.wal); strings.Contains(text, "repeat the restore with --wal-dir") {
+		t.Errorf("the advice repeats itself:\n%s", text)
+	}
+}
+
+func TestWarningOfSecondWALSavesItsWrites(t *testing.T) {
+	m := newLeftoverWAL(t)
+	m.put("only-in-leftover-1", "")
+	m.put("only-in-leftover-2", "")
+	cluster := servertest.Start(t, 1, func(c *server.Config) { c.DataDir, c.WALDir = m.data, m.wal })
+	cluster.Stop(0)
+	_, warning, _ := strings.Cut(cluster.Log(0), "holds a second WAL")
+	expectRun(t, advised(t, warning, "salvage"), 0, " 3 keys")
 }

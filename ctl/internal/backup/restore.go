@@ -71,7 +71,10 @@ func newRestore() *cobra.Command {
 			return cli.ExitWith(restoreCode(err), err)
 		}
 		f.warnFewerMembers(cmd, r.Imported)
-		warnNewerData(cmd, r, point)
+		if r.LastWALDir == "" { // otherwise the set-aside data alone is outdated
+			warnNewerData(cmd, r, point)
+		}
+		warnLeftoverWAL(cmd, r)
 		warnRepeatedRevisions(cmd, r)
 		warnLongRevision(cmd, r.RevisionMin)
 		if r.OtherOwner != "" {
@@ -155,4 +158,14 @@ func restoreCode(err error) int {
 		return cli.ExitNo
 	}
 	return serve.StartCode(err)
+}
+
+// warnLeftoverWAL warns if the member's current WAL is still in a directory that the restore didn't know of.
+func warnLeftoverWAL(cmd *cobra.Command, r server.Restored) {
+	if r.LaterStart == "" || len(r.OldData) == 0 {
+		return
+	}
+	current := memberDirs{r.OldData[0], cmp.Or(r.LastWALDir, "WAL-DIR")}
+	warn(cmd, r.LaterStart, fmt.Sprintf("a WAL in another directory was not replaced, and may have writes that the restored data lacks; "+
+		"if the member has such a WAL, save its data with `holdfast salvage %s newer.db`, and then repeat the restore with --wal-dir, from the file that you want to keep", current.args("")))
 }

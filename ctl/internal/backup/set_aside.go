@@ -23,7 +23,8 @@ import (
 const setAsideHelp = `A member that rejoins its cluster moves its old data to DIR/set-aside/N. "holdfast recover",
 "holdfast restore" and a reset (a start after DIR/member was removed) move old data to
 DIR/before-recovery/N. Such data may be the last copy of acknowledged writes, so it stays
-until you delete it.
+until you delete it. After the WAL was put back from an older copy, DIR/set-aside/N also
+receives the later snapshots; only "holdfast salvage --without-log" reads those.
 
 "holdfast check" and "holdfast salvage" read set-aside data. DIR is the member's data
 directory. All of these commands are safe while the member runs.`
@@ -98,8 +99,12 @@ func newSetAsideList() *cobra.Command {
 	}
 	runOnSetAside(cmd, func(out *cli.Printer, dirs memberDirs, copies []setaside.Copy, _ []string) error {
 		name := copies[0].Name
-		return out.Print(copies, "%s\ninspect: holdfast check %s\nexport:  holdfast salvage %s FILE\ndelete:  holdfast set-aside delete %s %s\n",
-			copiesTable(copies), dirs.args(name), dirs.args(name), dirs.args(""), name)
+		check, salvage := advice.ReadSetAside(dirs.data, dirs.wal, name, setaside.HasWAL)
+		if check != "" {
+			check = "inspect: " + check + "\n"
+		}
+		return out.Print(copies, "%s\n%sexport:  %s\ndelete:  holdfast set-aside delete %s %s\n",
+			copiesTable(copies), check, salvage, dirs.args(""), name)
 	})
 	return cmd
 }

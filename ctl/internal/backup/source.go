@@ -143,7 +143,8 @@ const staleText = "no quorum confirmed that it has every acknowledged write: if 
 // othersWarnings name the endpoints that have data that the file may lack.
 func othersWarnings(history conn.History, foreign []string, newer []newerEndpoint) (list []string) {
 	if len(foreign) > 0 {
-		list = append(list, fmt.Sprintf("the endpoints belong to different histories: this backup is of %s, and may lack the writes at %s; run holdfast status, and back up each side",
+		list = append(list, fmt.Sprintf("the endpoints belong to different histories: this backup is of %s, and may lack the writes at %s; run holdfast status, and back up each side; "+
+			"if a member doesn't serve clients, stop it, and save its data with holdfast salvage DIR FILE",
 			history.Describe(), strings.Join(foreign, ", ")))
 	}
 	for _, n := range newer {

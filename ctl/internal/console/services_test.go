@@ -135,5 +135,5 @@ func TestServicesWithoutQuorum(t *testing.T) {
 	ask[serviceView](t, s, "services", fields{})
 	members.Kill(1)
 	s.cluster.flags.Timeout = time.Second
-	wantFailure(t, s, "services", fields{}, kindUnavailable, "has no leader")
+	wantFailure(t, s, "services", fields{}, kindUnavailable, "list of leases needs a quorum")
 }

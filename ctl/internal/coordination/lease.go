@@ -39,7 +39,7 @@ when the lease expires or is revoked. Lease IDs are hexadecimal, as in etcdctl.`
 		keepAlive,
 		timeToLive,
 		f.command("revoke ID", "End a lease, and delete its keys", f.id.Set, f.connected(f.revoke)),
-		f.command("list", "Print the IDs of all leases", nil, f.connected(f.list)),
+		f.command("list", "Print the IDs of all leases", nil, f.list),
 	)
 	return cmd
 }
@@ -143,7 +143,15 @@ func (f *leaseFlags) revoke(ctx context.Context, c *clientv3.Client) error {
 	return f.out.Print(leaseRow{ID: f.id}, "lease %v revoked\n", f.id)
 }
 
-func (f *leaseFlags) list(ctx context.Context, c *clientv3.Client) error {
+func (f *leaseFlags) list(ctx context.Context) error {
+	err := f.connection.With(ctx, f.printLeases)
+	if errors.Is(err, conn.ErrNoMajority) || errors.Is(err, rpctypes.ErrNoLeader) || errors.Is(err, rpctypes.ErrTimeout) {
+		return fmt.Errorf("the list of leases needs a quorum: %w", err)
+	}
+	return err
+}
+
+func (f *leaseFlags) printLeases(ctx context.Context, c *clientv3.Client) error {
 	resp, err := c.Leases(ctx)
 	if err != nil {
 		return err

@@ -69,5 +69,5 @@ func TestLeaseListNeedsQuorum(t *testing.T) {
 	members := servertest.Start(t, 2)
 	must(members.Client(0).Grant(t.Context(), 600))
 	members.Kill(1)
-	holdfast.Expect(t, "lease list --timeout 1s --endpoints "+members.Addr(0), cli.ExitUnavailable, "quorum")
+	holdfast.Expect(t, "lease list --timeout 1s --endpoints "+members.Addr(0), cli.ExitUnavailable, "the list of leases needs a quorum")
 }

@@ -139,7 +139,7 @@ func (c *EndpointCheck) Explain(err error) error {
 	defer c.mu.Unlock()
 	reasons := errors.Join(c.faults...)
 	if c.found == len(c.faults) && !c.useless() {
-		reasons = errors.Join(reasons, errNoMajority)
+		reasons = errors.Join(reasons, ErrNoMajority)
 	}
 	if reasons == nil {
 		return err
@@ -155,8 +155,8 @@ func unanswered(err error) bool {
 	return vague && !strings.Contains(err.Error(), "etcdserver: ")
 }
 
-// errNoMajority: an endpoint can be used, and yet there is no answer.
-var errNoMajority = errors.New("members are reachable, but may be electing a leader or have lost quorum: run holdfast status")
+// ErrNoMajority means that an endpoint can be used, and yet there is no answer.
+var ErrNoMajority = errors.New("members are reachable, but may be electing a leader or have lost quorum: run holdfast status")
 
 // unansweredError has the reasons in place of the client's own words.
 type unansweredError struct{ err, reasons error }

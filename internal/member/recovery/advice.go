@@ -19,11 +19,12 @@ func (s *starter) dirArguments() string {
 }
 
 // historyChoices returns advice for an operator whose member has a different history than its peers. The advice lists
-// the commands that keep either this member's data or the peers' data. dirs is the result of dirArguments.
+// the commands that save this member's data, and then keep either side. dirs is the result of dirArguments.
 func historyChoices(dirs string) string {
 	return fmt.Sprintf("This member keeps its data and does not serve clients. If any member has the wrong volume mounted, "+
-		"mount the right volume and restart this member. Otherwise stop this member and choose: "+
-		"`holdfast recover --set-aside %s` joins the peers; `holdfast recover %[1]s` creates a new cluster from this member's data", dirs)
+		"mount the right volume and restart this member. Otherwise stop this member, "+
+		"save its data, which may be the last copy, with `holdfast salvage %s FILE`, and then choose: "+
+		"`holdfast recover --set-aside %[1]s` joins the peers; `holdfast recover %[1]s` creates a new cluster from this member's data", dirs)
 }
 
 // separationCondition returns the health condition of a member that can't join its peers because their histories

@@ -63,6 +63,12 @@ func List(dataDir, walDir string) ([]Copy, error) {
 	return slices.DeleteFunc(copies, func(c Copy) bool { return c.Bytes == 0 }), nil
 }
 
+// HasWAL reports whether dir holds a readable WAL. Snapshots of an abandoned history are set aside without a WAL.
+func HasWAL(dir string) bool {
+	exists, err := wal.Exists(disk.ReadOnly{}, dir)
+	return err == nil && exists
+}
+
 // TotalBytes adds up the sizes of copies.
 func TotalBytes(copies []Copy) (total int64) {
 	for _, c := range copies {

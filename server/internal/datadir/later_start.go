@@ -44,3 +44,16 @@ func (d Dirs) LaterStart() (text string, certain bool) {
 	}
 	return fmt.Sprintf("%s records a start that the WAL in %s lacks, so later writes may be missing, unless that start never served: %s", d.Record(), d.WAL, causes), false
 }
+
+// LastWALDir returns the directory of the WAL that the member was last started with. The result is empty if that
+// directory is d.WAL, or is not recorded.
+func (d Dirs) LastWALDir() string {
+	m, _ := d.load() // a missing part is zero
+	switch m.record.WALDir {
+	case d.walPlace():
+		return ""
+	case walInData:
+		return d.Data
+	}
+	return m.record.WALDir
+}

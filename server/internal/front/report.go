@@ -36,7 +36,7 @@ func (a *Addresses) report() (report reason.Report) {
 	if report.SetAsideBytes = a.setAside.bytes(); report.SetAsideBytes > 0 {
 		report.Conditions = append(report.Conditions, reason.Condition{
 			Code: reason.SetAsideData,
-			Text: fmt.Sprintf("the member keeps %.1f MiB of set-aside data from before a rejoin, reset, recovery or restore", float64(report.SetAsideBytes)/(1<<20)),
+			Text: fmt.Sprintf("the member keeps %.1f MiB of set-aside data from before a rejoin, reset, recovery or restore, or a revert of its WAL", float64(report.SetAsideBytes)/(1<<20)),
 		})
 	}
 	a.certificates.Report(&report)
