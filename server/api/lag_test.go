@@ -107,3 +107,19 @@ func TestLaggingMemberConfirmsRefusals(t *testing.T) {
 		t.Errorf("put without a leader: %v", err)
 	}
 }
+
+// A stranded member never learns of a compaction or a disarmed alarm. Only its own refusal takes the detour to the leader.
+func TestStrandedMemberLeavesRefusalsToLeader(t *testing.T) {
+	for name, old := range map[string]Head{
+		"quota":   {Bytes: 20_000},
+		"NOSPACE": {NoSpace: true},
+		"CORRUPT": {Corrupt: true},
+	} {
+		s := newTester(t, func(b *fakeBackend) { b.limits.QuotaBytes = 10_000 })
+		s.svc.backend = &staleAlarms{fakeBackend: s.b, old: old}
+		s.b.fail = replica.ErrDiskStalled
+		if _, err := s.svc.Put(bg, &pb.PutRequest{Key: []byte("k")}); err != errDiskStalled {
+			t.Errorf("%s: %v, want %v", name, err, errDiskStalled)
+		}
+	}
+}

@@ -10,13 +10,14 @@ func (h *Head) memoryFull(bytes int64) bool {
 }
 
 // checkMemory refuses a request that may add data while memory is full. Like the quota, the size is confirmed by a
-// linearizable view, since a client may have compacted through another member.
+// linearizable view, since a client may have compacted through another member. A stranded member keeps
+// this refusal, because it must later hold the data of every write that it passes to the leader.
 func (s *Service) checkMemory(ctx context.Context, head *Head) error {
 	if !head.memoryFull(head.Bytes) {
 		return nil
 	}
 	if head.MemoryCapacity > 0 {
-		if view := s.linearizableView(ctx); view != nil && !head.memoryFull(view.Bytes()) {
+		if view, _ := s.linearizableView(ctx); view != nil && !head.memoryFull(view.Bytes()) {
 			return nil
 		}
 	}

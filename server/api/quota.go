@@ -2,12 +2,14 @@ package api
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/holdfast-db/holdfast/server/internal/condition"
+	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -34,7 +36,10 @@ func (s *Service) checkQuota(ctx context.Context, cost int64) error {
 	if !s.overQuota(head.Bytes + cost) {
 		return s.checkMemory(ctx, &head)
 	}
-	view := s.linearizableView(ctx)
+	view, stranded := s.linearizableView(ctx)
+	if stranded {
+		return errDiskStalled
+	}
 	if view != nil && !s.overQuota(view.Bytes()+cost) {
 		return s.checkMemory(ctx, &head)
 	}
@@ -51,12 +56,15 @@ func (s *Service) overQuota(bytes int64) bool {
 // linearizableView returns a linearizable view, or nil if the read fails. A lagging member must not refuse a write
 // based on stale state, because the client may have compacted or disarmed an alarm through another member. The read
 // costs a heartbeat round, so only requests that are about to be refused use it.
-func (s *Service) linearizableView(ctx context.Context) *state.View {
+//
+// A stranded member's state can be arbitrarily old. Such a member refuses the request for its disk, so that a write
+// takes the detour, and the leader decides.
+func (s *Service) linearizableView(ctx context.Context) (_ *state.View, stranded bool) {
 	view, err := s.backend.View(ctx, true)
 	if err != nil {
-		return nil
+		return nil, errors.Is(err, replica.ErrDiskStalled)
 	}
-	return view
+	return view, false
 }
 
 func raised(view *state.View, kind state.AlarmKind) bool {
@@ -71,7 +79,11 @@ func (s *Service) checkAlarms(ctx context.Context, body state.Body) error {
 	if err == nil {
 		return nil
 	}
-	if view := s.linearizableView(ctx); view != nil {
+	view, stranded := s.linearizableView(ctx)
+	if stranded {
+		return errDiskStalled
+	}
+	if view != nil {
 		return state.CheckAlarms(body, raised(view, state.AlarmNoSpace), raised(view, state.AlarmCorrupt))
 	}
 	return err
