@@ -42,7 +42,7 @@ func (p *Proxy) followHealth(ctx context.Context) {
 	p.monitor = steering.NewMonitor(p.Log)
 	p.monitor.Off = p.IgnoreHealth
 	for _, m := range p.pool.members {
-		m.health = p.monitor.Add(m.Address)
+		m.health = p.monitor.AddUnchecked(m.Address)
 	}
 	for _, m := range p.pool.members {
 		r := p.newReadiness(m)

@@ -76,3 +76,15 @@ func TestFirstClientAvoidsSickMember(t *testing.T) {
 		})
 	}
 }
+
+// All clients reconnect as soon as a gateway has restarted. The gateway could never close a connection to the hung
+// member, because no response has identified that member as Holdfast's.
+func TestFirstClientAvoidsMemberThatHungBeforeStart(t *testing.T) {
+	t.Parallel()
+	a, b := startWebMember(t, "a", "127.0.0.1:0", nil), startWebMember(t, "b", "127.0.0.1:0", nil)
+	a.status.Store(0)
+	p := startProxy(t, time.Minute, a.address(), b.address())
+	if got := nameAt(dial(t, p.address())); got != "b" {
+		t.Errorf("%q responded", got)
+	}
+}

@@ -70,7 +70,7 @@ func (m *Member) begin() bool {
 	m.monitor.mu.Lock()
 	defer m.monitor.mu.Unlock()
 	m.checking = len(m.monitor.members) > 1 && !m.monitor.Off
-	if !m.checking && m.Rank() == Unchecked { // the other members left while this member rested
+	if !m.checking && m.Rank() == Unchecked { // no check will end the wait of its clients
 		m.setRank(Healthy)
 	}
 	return m.checking

@@ -31,7 +31,7 @@ type Rank int32
 // The ranks, from best to worst.
 const (
 	Healthy    Rank = iota // passes its checks, or can't be checked
-	Unchecked              // was Healthy when its checks were suspended, because the proxy had no client
+	Unchecked              // awaits its first check, or was Healthy when its checks were suspended for lack of clients
 	Recovering             // passes its checks, but was evicted recently
 	Slow                   // the current or last check is late
 	Failing                // the last check failed or timed out
@@ -85,6 +85,13 @@ func (mon *Monitor) Add(address string) *Member {
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
 	mon.members[m] = struct{}{}
+	return m
+}
+
+// AddUnchecked is Add for a member whose first clients wait for its first check ([Member.AwaitCheck]).
+func (mon *Monitor) AddUnchecked(address string) *Member {
+	m := mon.Add(address)
+	m.rank.Store(int32(Unchecked))
 	return m
 }
 
