@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
@@ -114,4 +115,25 @@ func TestCopiedJournalOfAKilledFollowerIsNoBranch(t *testing.T) {
 	g.ok(g.start())
 	g.segment("d")
 	g.wantSpans("1-5")
+}
+
+func TestEndIsNotTakenFromARestoreThatARevertHasUndone(t *testing.T) {
+	g := startRig(t)
+	g.segment("a")
+	original, snapshot := g.cluster, g.copyTo(image{})
+	g.cluster = newCluster(2)
+	g.ok(g.state.ApplyConfig(2, 1, state.Membership{RevisionFloor: restoredRevisionMin}, nil))
+	g.sync()
+	must(g.open().Restore(Target{})) // a restore supersedes the first history
+	vault := g.copyTo(image{})
+
+	g.cluster = original
+	g.useDisk(snapshot)
+	g.ok(g.start())
+	g.segment("b")
+	g.useDisk(g.copyTo(vault))
+	continued := g.open().Histories[0].ID
+	g.refuses(Target{}, "returned to history "+continued, "--history")
+	g.refuses(Target{Time: g.now.wall + 1000}, "returned to history "+continued)
+	g.restores(g.open(), Target{History: continued}, original, 3)
 }

@@ -108,11 +108,16 @@ const restoredRevisionMin = 1e9
 
 // checkSupersedes returns an error if the newest history may be an accident, such as a member that started on an empty
 // or older disk. A deliberate restore or recovery has a new lineage, and jumps above the earlier revisions.
+// But a revert of the members' and the follower's disks can undo the restore, and a copy then keeps the undone history.
 func (a *Archive) checkSupersedes(histories []*History) error {
 	newest := last(histories)
 	begin := newest.Spans[0].From
 	var rivals []string
 	for _, h := range slices.Backward(histories[:len(histories)-1]) {
+		if last(h.files).ID.Number > last(newest.files).ID.Number {
+			return fmt.Errorf("the follower returned to history %s after history %s, as after a revert of its disk: choose a history with --history.%s",
+				h.ID, newest.ID, a.restorable())
+		}
 		sameLineage := begin.Lineage == h.files[0].From.Lineage
 		restored := !sameLineage && begin.Revision >= restoredRevisionMin
 		endUnreadable := sameLineage && last(h.files).From.Index == 0 // the follower had to begin a new history
