@@ -73,7 +73,7 @@ func (h *holder) owner() keyspace.LockOwner {
 }
 
 func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
-	h.started, h.timeoutGiven = time.Now(), cmd.Flags().Changed("timeout")
+	h.timeoutGiven = cmd.Flags().Changed("timeout")
 	if h.out, err = cli.NewPrinter(cmd.OutOrStdout(), h.Output); err != nil {
 		return err
 	}
@@ -91,6 +91,7 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 	}
 	defer c.close()
 	h.cluster = c
+	h.started = time.Now() // after the password prompt, which doesn't count toward --wait
 	if h.lease, err = grant(cmd.Context(), c, h.ttl); err != nil {
 		return h.ExplainRefusal(err)
 	}

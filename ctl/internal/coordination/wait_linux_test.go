@@ -44,6 +44,22 @@ func TestWaitIsLimited(t *testing.T) {
 	}
 }
 
+func TestWaitExcludesThePasswordPrompt(t *testing.T) {
+	const wait = 500 * time.Millisecond
+	f := start(t, 1)
+	f.run("lock l", enter+"read line").entersAlone()
+	p := f.atTerminal("sh", fmt.Sprintf("holdfast lock l --user u --wait %v -- true", wait))
+	p.prints("Password for u")
+	prompted := time.Now()
+	poll.Until(t, "a prompt that has outlasted --wait", func() bool { return time.Since(prompted) > wait })
+	typed := time.Now()
+	p.send("secret\n")
+	p.exits(exitBusy)
+	if waited := time.Since(typed); waited < wait {
+		t.Errorf("lock gave up %v after the password, want %v or more", waited, wait)
+	}
+}
+
 // A cluster that moves to TLS has endpoints with both schemes.
 func TestEachEndpointKeepsItsScheme(t *testing.T) {
 	f := start(t, 1)
