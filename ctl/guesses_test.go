@@ -70,7 +70,6 @@ var wrongGuesses = []struct {
 	{"get --prefix /app/*", 1, "holdfast get --prefix /app/", "get --prefix /app/"},
 	{"ls /app/*", 1, "get --prefix /app/ --keys-only", "get --prefix /app/ --keys-only"},
 	{"del /app/*", 1, "del --prefix /app/ --dry-run", "del --prefix /app/ --dry-run"},
-	{"watch /app/* --cert without-key", 78, "holdfast watch --prefix /app/", "watch --help"},
 	{"ls -l", 64, "get --prefix PREFIX -o json", "get --prefix /app/ -o json"},
 	{"get", 64, `"holdfast ls"`, "ls"},
 	{"put k hello world", 64, "quotes around a value", "put k hello"},

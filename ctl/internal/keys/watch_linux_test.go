@@ -21,7 +21,7 @@ func TestWildcardHintOnlyAtTerminal(t *testing.T) {
 		}
 		stderr.Close()
 		text, _ := io.ReadAll(screen) // a terminal's text ends with EIO
-		return strings.Contains(string(text), "not a wildcard")
+		return strings.Contains(string(text), "holdfast watch --prefix app/")
 	}
 	screen := must(os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0))
 	must(0, unix.IoctlSetPointerInt(int(screen.Fd()), unix.TIOCSPTLCK, 0))
