@@ -141,6 +141,29 @@ func TestStrictReconfig(t *testing.T) {
 	}
 }
 
+// A joining member is listed as a voter, but can't replace the vote of a removed member: the removal would block its
+// promotion.
+func TestRemovalBesideJoiningMember(t *testing.T) {
+	const up, down = 6 * time.Second, 0
+	for name, tt := range map[string]struct {
+		ages   []time.Duration // of the members 1 (joining), 2 and 3
+		remove uint64
+		want   error
+	}{
+		"a running voter, another down": {[]time.Duration{up, up, down}, 2, rpctypes.ErrGRPCUnhealthy},
+		"itself, another down":          {[]time.Duration{up, up, down}, fakeMember, rpctypes.ErrGRPCUnhealthy},
+		"the voter that is down":        {[]time.Duration{up, up, down}, 3, nil},
+		"the joining member":            {[]time.Duration{up, up, down}, 1, nil},
+		"a voter, all running":          {[]time.Duration{up, up, up}, 2, nil},
+	} {
+		b := clusterOf(t, 4, 3, tt.ages...)
+		b.joiningPeer = 1
+		if _, err := NewService(b).MemberRemove(bg, &pb.MemberRemoveRequest{ID: tt.remove}); err != tt.want {
+			t.Errorf("removing %s: %v, want %v", name, err, tt.want)
+		}
+	}
+}
+
 // Refusals by the leader have etcd's errors; replies have no revision.
 func TestMemberChanges(t *testing.T) {
 	b := newFake(t)

@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -56,6 +57,9 @@ func (r *roster) healthy() (n int) {
 	return n
 }
 
+// canSpareVoter reports whether a quorum is still healthy after the removal of a healthy voter.
+func (r *roster) canSpareVoter() bool { return r.healthy()-1 >= quorum(len(r.voters)-1) }
+
 // checkMemberAdd refuses to add a voter unless a quorum of the larger cluster
 // is started, and any member unless a quorum is healthy; the new member counts
 // as neither. A cluster of one that is being rebuilt may always add its second
@@ -102,7 +106,17 @@ func (s *Service) checkMemberRemove(ctx context.Context, id uint64) error {
 	if _, up := r.connected(id); id != r.self && !up {
 		return nil
 	}
-	if r.healthy()-1 < 1+(len(r.voters)-1)/2 {
+	if !r.canSpareVoter() {
+		return replica.ErrUnhealthy
+	}
+	// A joining member can't replace the removed vote, because its promotion would wait for the removal to commit.
+	config := s.backend.Status().Raft.Config.Config
+	joining := func(id uint64) bool {
+		m, _ := config.Find(raft.NodeID(id))
+		return m.Joining
+	}
+	r.voters = slices.DeleteFunc(r.voters, func(m state.Member) bool { return joining(m.ID) })
+	if !joining(id) && !r.canSpareVoter() {
 		return replica.ErrUnhealthy
 	}
 	return nil
