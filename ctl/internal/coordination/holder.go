@@ -166,7 +166,7 @@ func (h *holder) hold(ctx context.Context, c *cluster) error {
 // acquire returns when this process is first in the queue and its lease is fresh. It calls lose if the key disappears,
 // also later.
 func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCauseFunc) error {
-	limited, cancel := h.limitWait(ctx, h.Timeout) // an unavailable cluster must not prolong --wait indefinitely
+	limited, cancel := h.limitAcquisition(ctx)
 	defer cancel()
 	value := h.value
 	if !h.election {

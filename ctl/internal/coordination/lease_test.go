@@ -1,13 +1,16 @@
 package coordination
 
 import (
+	"context"
 	"net"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
@@ -63,6 +66,34 @@ func TestRenewalCountsFromTheRequest(t *testing.T) {
 	if arrived := <-m.arrived; r.sent > arrived || r.ttl != 7*time.Second {
 		t.Errorf("a TTL of %v counts from %v after the request arrived", r.ttl, r.sent-arrived)
 	}
+}
+
+// stallingMember grants a lease, and then responds to no transaction. It refuses the fifth attempt, to end a client without a limit.
+type stallingMember struct {
+	pb.UnimplementedLeaseServer
+	pb.UnimplementedKVServer
+	attempts atomic.Int32
+}
+
+func (*stallingMember) LeaseGrant(context.Context, *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
+	return &pb.LeaseGrantResponse{ID: 1, TTL: 3600}, nil
+}
+
+func (m *stallingMember) Txn(ctx context.Context, _ *pb.TxnRequest) (*pb.TxnResponse, error) {
+	if m.attempts.Add(1) < 5 {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return nil, rpctypes.ErrGRPCEmptyKey
+}
+
+func TestNoWaitGivesUpInAnOutageAfterTheGrant(t *testing.T) {
+	listener, s, m := must(net.Listen("tcp", "127.0.0.1:0")), grpc.NewServer(), &stallingMember{}
+	pb.RegisterLeaseServer(s, m)
+	pb.RegisterKVServer(s, m)
+	go s.Serve(listener)
+	defer s.Stop()
+	holdfast.Expect(t, "lock l --no-wait --timeout 500ms --endpoints "+listener.Addr().String(), cli.ExitUnavailable)
 }
 
 func TestLeaseListNeedsQuorum(t *testing.T) {

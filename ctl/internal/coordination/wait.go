@@ -17,6 +17,14 @@ import (
 // unleasedAdvice follows the name of an ordinary key that is in the queue of a lock or an election.
 const unleasedAdvice = ", which has no lease and never expires: choose a name without other keys below it"
 
+// limitAcquisition returns a context that keeps an unavailable cluster from prolonging --no-wait or --wait indefinitely.
+func (h *holder) limitAcquisition(ctx context.Context) (context.Context, context.CancelFunc) {
+	if h.noWait {
+		return context.WithTimeout(ctx, h.Timeout)
+	}
+	return h.limitWait(ctx, h.Timeout)
+}
+
 // limitWait returns a context that ends grace after the limit of --wait, if that flag was given.
 func (h *holder) limitWait(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	if !h.wait.given {
