@@ -19,9 +19,10 @@
 //
 // The proxy requests each member's /readyz over a separate connection, and package steering compares
 // the results. Health takes precedence over priority. The proxy closes the connections of an evicted
-// Holdfast member, so that its clients reconnect as they do after a crash. A connection's meter
-// ([traffic]) tells a slow link from a hung member. While no client is connected, healthy members are
-// not checked, and the next connection waits for the check of the member whose turn it is.
+// member, so that its clients reconnect as they do after a crash. A member that has responded as etcd
+// keeps its connections. A connection's meter ([traffic]) tells a slow link from a hung member. While
+// no client is connected, healthy members are not checked, and the next connection waits for the
+// check of the member whose turn it is.
 //
 // # Closing connections
 //

@@ -23,10 +23,10 @@ type member struct {
 	// take turns together add up to 0 between turns.
 	credit int
 	health *steering.Member // nil until the checks start
-	// closable is true if the last response of /readyz came from Holdfast. etcd's checks also hang during a
-	// defragmentation, whose caller must keep its connection.
-	closable atomic.Bool
-	traffic  traffic
+	// foreign is true if the last response of /readyz didn't come from Holdfast. An eviction spares such a member's
+	// connections, because etcd's checks also hang during a defragmentation, whose caller must keep its connection.
+	foreign atomic.Bool
+	traffic traffic
 }
 
 // rank lets an Unchecked member keep its turn and its priority. The connection then waits for that member's check.

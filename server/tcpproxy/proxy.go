@@ -121,7 +121,7 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn) {
 		return
 	}
 	release := context.AfterFunc(m.health.Evicted(), func() {
-		if m.closable.Load() {
+		if !m.foreign.Load() {
 			client.Close()
 			server.Close()
 		}

@@ -33,7 +33,7 @@ type readiness struct {
 	// schemes are tried in order, and the last one that worked is first. Initially TLS is first, because members log
 	// plaintext at a TLS port, but not the reverse.
 	schemes   []string
-	responded atomic.Pointer[string] // the scheme of the last response; set before member.closable
+	responded atomic.Pointer[string] // the scheme of the last response; nil before the first response
 	busy      atomic.Bool            // the last ping found the member applying entries
 }
 
@@ -103,10 +103,11 @@ func (r *readiness) Observe() (moved func() bool) { return r.member.traffic.obse
 
 // isApplying reports whether a Holdfast member has a leader, and committed entries to apply.
 func (r *readiness) isApplying(ctx context.Context) bool {
-	if !r.member.closable.Load() {
+	scheme := r.responded.Load()
+	if scheme == nil || r.member.foreign.Load() {
 		return false
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, *r.responded.Load()+"://"+r.address+reason.ReportPath, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, *scheme+"://"+r.address+reason.ReportPath, nil)
 	if err != nil {
 		return false
 	}
@@ -160,7 +161,7 @@ func (r *readiness) get(ctx context.Context, scheme string) (code int, body stri
 	}
 	defer response.Body.Close()
 	r.responded.Store(&scheme)
-	r.member.closable.Store(response.Header.Get("Server") == "holdfast")
+	r.member.foreign.Store(response.Header.Get("Server") != "holdfast")
 	text, err := io.ReadAll(io.LimitReader(response.Body, readinessBytesMax))
 	return response.StatusCode, string(text), err
 }

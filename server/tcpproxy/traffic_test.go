@@ -77,8 +77,7 @@ func TestFirstClientAvoidsSickMember(t *testing.T) {
 	}
 }
 
-// All clients reconnect as soon as a gateway has restarted. The gateway could never close a connection to the hung
-// member, because no response has identified that member as Holdfast's.
+// All clients reconnect as soon as a gateway has restarted.
 func TestFirstClientAvoidsMemberThatHungBeforeStart(t *testing.T) {
 	t.Parallel()
 	a, b := startWebMember(t, "a", "127.0.0.1:0", nil), startWebMember(t, "b", "127.0.0.1:0", nil)
@@ -87,4 +86,21 @@ func TestFirstClientAvoidsMemberThatHungBeforeStart(t *testing.T) {
 	if got := nameAt(dial(t, p.address())); got != "b" {
 		t.Errorf("%q responded", got)
 	}
+}
+
+// During an election no member is better than a hung member, which therefore gets connections. They must not outlast the election.
+func TestClientLeavesMemberThatNeverResponded(t *testing.T) {
+	t.Parallel()
+	a, b := startWebMember(t, "a", "127.0.0.1:0", nil), startWebMember(t, "b", "127.0.0.1:0", nil)
+	a.status.Store(0)
+	b.status.Store(http.StatusServiceUnavailable)
+	p := startProxy(t, time.Minute, a.address(), b.address())
+	var conn net.Conn
+	poll.Until(t, "a connection to the hung member", func() bool {
+		conn = dial(t, p.address())
+		return nameAt(conn) == "a"
+	})
+	conn.SetDeadline(time.Time{}) // an expired deadline would look like a closed connection
+	b.status.Store(http.StatusOK)
+	poll.Until(t, "the connection to close", func() bool { return nameAt(conn) == "" })
 }
