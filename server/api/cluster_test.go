@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -160,6 +161,32 @@ func TestRemovalBesideJoiningMember(t *testing.T) {
 		b.joiningPeer = 1
 		if _, err := NewService(b).MemberRemove(bg, &pb.MemberRemoveRequest{ID: tt.remove}); err != tt.want {
 			t.Errorf("removing %s: %v, want %v", name, err, tt.want)
+		}
+	}
+}
+
+// reconnectingBackend regains its quorum, through a new connection to a peer, while a request waits for that quorum.
+type reconnectingBackend struct {
+	*fakeBackend
+	peer uint64
+}
+
+func (b reconnectingBackend) View(ctx context.Context, linearizable bool) (*state.View, error) {
+	if linearizable {
+		b.connected[b.peer] = time.Millisecond
+	}
+	return b.fakeBackend.View(ctx, linearizable)
+}
+
+// A removal arrives while both peers are away, and then member 1 returns. The quorum now depends on member 1.
+func TestRemovalThatWaitsForQuorum(t *testing.T) {
+	for id, want := range map[uint64]error{1: rpctypes.ErrGRPCUnhealthy, 2: nil} {
+		b := reconnectingBackend{fakeBackend: clusterOf(t, 3, 3), peer: 1}
+		if _, err := NewService(b).MemberRemove(bg, &pb.MemberRemoveRequest{ID: id}); err != want {
+			t.Errorf("removing %d: %v, want %v", id, err, want)
+		}
+		if proposed := len(b.changes) > 0; proposed != (want == nil) {
+			t.Errorf("removing %d: proposed: %t", id, proposed)
 		}
 	}
 }
