@@ -83,6 +83,7 @@ var rules = []rule{
 	{pattern: `holdfast (kv history|du)`, traits: early},
 	{pattern: `holdfast (local|sim stories$|sim stories -o)`, traits: logs},
 	{pattern: `holdfast (doctor|get missing|user (add.* (ann|root)$|passwd))|(lock|elect).*(busy|daemon)|set-aside delete`, traits: fails},
+	{pattern: `put owner bob --if-revision 7`, traits: fails}, // the test's clusters have no such key, so the comparison fails
 	{pattern: `backup --follow|status --watch|elect.*--listen`, traits: ownMode},
 	{pattern: `\./ask`, traits: prompts},
 	{pattern: `^\./`, traits: ownScript},

@@ -43,6 +43,9 @@ var additions = []difference{{
 	fromBoth, `/(terminal.*|job-control)/holdfast status --watch`, `^out MEMBER was paused .*`, `^out MEMBER was paused .*`,
 	"A pause appears only on a busy machine, with any binary.",
 }, {
+	fromBoth, `holdfast kv (import|rollback) .*json`, ``, `^json \.(expiring|overwritten)=\[\]$`,
+	"A reader of JSON ignores a further field.",
+}, {
 	fromBoth, `holdfast backup .*json`, ``, `^json \.endpoint=.*`,
 	"A reader of JSON ignores a further field.",
 }}
