@@ -138,7 +138,9 @@ func (u *watchUpstream) resume() (requests []*pb.WatchRequest) {
 	u.creating, u.refusals = nil, nil
 	u.requests, u.settled = 0, 0
 	for _, shared := range u.watches {
-		shared.live, shared.future, shared.after = false, false, 0
+		shared.live = false
+		shared.future = false
+		shared.after = 0
 		u.creating = append(u.creating, shared)
 	}
 	slices.SortFunc(u.creating, byID)

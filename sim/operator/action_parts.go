@@ -52,7 +52,9 @@ func (m *machine) revertFiles(selected func(name string) bool) {
 			w.copyFile(m.copy.fs, v.fs, name)
 		}
 	}
-	v.reverted, v.damaged, v.unread = true, true, true
+	v.reverted = true
+	v.damaged = true
+	v.unread = true
 	w.suspect[w.contentOf(v).Incarnation] = true
 }
 

@@ -29,7 +29,9 @@ const revertVerbs = `start start start stop stop restart restart unplug put writ
 func RandomReverts(members int, seed uint64) Sequence {
 	r := rand.New(rand.NewPCG(seed, 3))
 	o := newOutline(fresh, cmp.Or(members, 3))
-	o.seed, o.tiny, o.walDir = seed, r.IntN(2) == 0, r.IntN(2) == 0
+	o.seed = seed
+	o.tiny = r.IntN(2) == 0
+	o.walDir = r.IntN(2) == 0
 	var deck []action
 	for verb := range strings.FieldsSeq(revertVerbs) {
 		if r.IntN(3) > 0 || verb == "start" || verb == "restart" {

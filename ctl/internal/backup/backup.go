@@ -202,7 +202,10 @@ func backup(ctx context.Context, f *conn.ClientFlags, dir string, keep int) (r b
 		return r, cli.ExitWith(cli.ExitData, fmt.Errorf("the new backup is damaged and was removed; older backups are kept: %w", errors.Join(err, os.Remove(r.File))))
 	}
 	r.Bytes, r.Revision, r.Versions = checked.Bytes, checked.Revision, checked.Versions
-	r.Endpoint, r.History, r.FromMemory, r.MayBeStale = saved.endpoint, saved.history, saved.fromMemory, !saved.current
+	r.Endpoint = saved.endpoint
+	r.History = saved.history
+	r.FromMemory = saved.fromMemory
+	r.MayBeStale = !saved.current
 	r.ForeignEndpoints, r.NewerEndpoints = saved.foreign, saved.newer
 	if err := r.rotate(keep, logCheckAt(ctx, &f.Flags, config, saved.source)); err != nil {
 		return r, fmt.Errorf("saved revision %d to %s, but cannot rotate the older backups: %w", r.Revision, r.File, err)

@@ -77,7 +77,10 @@ func (r *backupResult) useInstead(previous backupRecord) bool {
 		return false
 	}
 	r.SourceRevision = r.Revision
-	r.File, r.Bytes, r.Revision, r.Versions = path, found.Bytes, found.Revision, found.Versions
+	r.File = path
+	r.Bytes = found.Bytes
+	r.Revision = found.Revision
+	r.Versions = found.Versions
 	r.NewerEndpoints = slices.DeleteFunc(r.NewerEndpoints, func(n newerEndpoint) bool { return n.Revision <= r.Revision })
 	return true
 }

@@ -55,7 +55,9 @@ func (r *repair) checkSource(url string, response Response) (source, error) {
 	case len(own.Bound) > 0 && !commonPast(own, theirs):
 		return peer, errOtherHistory
 	}
-	peer.commit, peer.stamps, peer.fork = theirs.Commit, theirs.Stamps, fork.Of(r.own).Find(theirs.Stamps, theirs.Commit.Index)
+	peer.commit = theirs.Commit
+	peer.stamps = theirs.Stamps
+	peer.fork = fork.Of(r.own).Find(theirs.Stamps, theirs.Commit.Index)
 	if r.conflicts(peer.fork, peer.commit) {
 		return peer, errOtherHistory
 	}

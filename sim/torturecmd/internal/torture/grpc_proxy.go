@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// grpcProxyName stands in the history where an operation names its member.
+// grpcProxyName replaces the member's name in the history of an operation.
 const grpcProxyName = "grpc-proxy"
 
 // grpcProxy is a "grpc-proxy" process in front of all members. It gets no faults, so it must survive the members' faults.
