@@ -8,7 +8,11 @@ import (
 
 // The text of a simple token:
 //
-//	23 random letters │ 8 letters: the date │ "." │ the login's log index, in decimal
+//	23 random letters │ 8 letters: the date │ ".." │ the login's log index, in decimal
+//
+// The first dot ends the prefix, and package state adds the second. etcd refuses a token with two dots at once. With one
+// dot, as in releases up to 0.9, etcd holds each request until its own log reaches the index, so a client hangs after a
+// return to etcd. Those releases accept a token with two dots, but read its index as 0.
 //
 // The date is the issuing member's system time, in milliseconds since 1970 and in base 52. The log has no other time.
 // Releases up to 0.7 issue tokens without a date, and treat a date as more random letters.
@@ -47,7 +51,7 @@ func loginDate(text string) (date time.Time, dated bool) {
 // loginIndex returns the log index of a token's login, or 0 if the login is not in the log.
 func loginIndex(text string) uint64 {
 	_, digits, _ := strings.Cut(text, ".")
-	index, err := strconv.ParseUint(digits, 10, 64)
+	index, err := strconv.ParseUint(strings.TrimPrefix(digits, "."), 10, 64)
 	if err != nil {
 		return 0
 	}

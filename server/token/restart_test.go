@@ -67,7 +67,8 @@ func TestTimeLeftAfterReplay(t *testing.T) {
 	users := table(t).Share()
 	at := func(second int64) time.Time { return time.Unix(1e9+second, 0) } // the member starts at second 0
 	random := strings.Repeat("r", prefixLen)
-	dated := func(second int64) string { return random + formatDate(at(second)) + ".7" }
+	dated := func(second int64) string { return random + formatDate(at(second)) + "..7" }
+	oneDot := random + formatDate(at(-30)) + ".7"
 	undated := random + ".7"
 	listed := func(second, left int64) Record {
 		return Record{Time: at(second), Applied: 7, Tokens: [][2]int64{{hash(undated), left * 1000}}}
@@ -79,6 +80,8 @@ func TestTimeLeftAfterReplay(t *testing.T) {
 		left       int64 // seconds
 	}{
 		"join, recent login":             {dated(-30), Record{}, 0, 70},
+		"join, issued by 0.9":            {oneDot, Record{}, 0, 70},
+		"expired, issued by 0.9":         {oneDot, Record{Time: at(-10), Applied: 7}, 0, 0},
 		"join, old login":                {dated(-101), Record{}, 0, 0},
 		"join, older issuer":             {undated, Record{}, 0, ttl},
 		"join, issuer's clock ahead":     {dated(5000), Record{}, 0, ttl},

@@ -64,7 +64,7 @@ func (s *Simple) Prefix() string {
 			}
 		}
 	}
-	return string(out) + formatDate(s.now())
+	return string(out) + formatDate(s.now()) + "."
 }
 
 // Assigned implements Keeper. The apply actor calls it.

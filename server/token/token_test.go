@@ -128,7 +128,7 @@ func TestPrefix(t *testing.T) {
 	seen, s := map[string]bool{}, NewSimple(time.Hour)
 	for range 1000 {
 		p := s.Prefix()
-		if len(p) != prefixLen+dateLen || seen[p] || strings.Trim(p, letters) != "" {
+		if len(p) != prefixLen+dateLen+1 || seen[p] || strings.TrimLeft(p, letters) != "." {
 			t.Fatalf("prefix %q", p)
 		}
 		seen[p] = true
