@@ -30,7 +30,7 @@ func New(conn *Conn) http.Handler {
 	bodyMax := 4 * int64(conn.RequestBytesMax)
 	// As with etcd, a header Grpc-Metadata-NAME sets the metadata NAME, such as token, hasleader or traceparent.
 	mux := runtime.NewServeMux(runtime.WithLegacyHeaderMatching(), runtime.WithMarshalerOption(runtime.MIMEWildcard, &boundedMarshaler{
-		Marshaler:      &runtime.HTTPBodyMarshaler{Marshaler: &runtime.JSONPb{MarshalOptions: protojson.MarshalOptions{UseProtoNames: true}}},
+		Marshaler:      errorMarshaler{&runtime.HTTPBodyMarshaler{Marshaler: &runtime.JSONPb{MarshalOptions: protojson.MarshalOptions{UseProtoNames: true}}}},
 		objectBytesMax: bodyMax,
 		unknownField:   conn.UnknownField,
 	}))

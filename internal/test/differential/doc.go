@@ -24,7 +24,8 @@
 // and member IDs, terms, and the sizes and indexes in Status are ignored, and URLs are only counted. Remaining TTLs may
 // differ by two seconds plus the duration of the longest step. Lists of keys and leases that etcd builds from Go maps
 // are sorted first. For JSON, the comparison covers the message, HTTP status, content type and structure (field names,
-// order and value types). For a snapshot, it covers what a client verifies in the stream. docs/reference/differences.md lists the
+// order and value types), except for the fields of etcd 3.5 in Holdfast's errors, which internal/test/migration compares
+// with older versions. For a snapshot, it covers what a client verifies in the stream. docs/reference/differences.md lists the
 // known differences, which the generators avoid, with two exceptions. Holdfast rewrites the key of a repeated Lock or
 // Campaign call, so the test adds that write to etcd. And where etcd misreads a request that omits a field, etcd gets a
 // copy that states the field (corrections.go): the order of a limited range with a sort target, the password of a

@@ -71,8 +71,14 @@ func (t *target) post(ctx context.Context, path string, body []byte) (*http.Resp
 	}
 	defer reply.Body.Close()
 	text, err := io.ReadAll(reply.Body)
+	if t.name != etcdName {
+		text = oldErrorFields.ReplaceAll(text, []byte("}"))
+	}
 	return reply, text, err
 }
+
+// oldErrorFields matches the fields of etcd 3.5 at the end of Holdfast's errors.
+var oldErrorFields = regexp.MustCompile(`(?:,"error":"(?:[^"\\]|\\.)*"|,"grpc_code":\d+,"http_code":\d+,"http_status":"[^"]*")}`)
 
 // readJSON reads the message and the shape of a reply.
 func readJSON(reply *http.Response, text []byte, m proto.Message) outcome {

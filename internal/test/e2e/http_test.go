@@ -152,6 +152,10 @@ func shownHeaders(r *http.Response) string {
 // varyingFields matches fields whose values differ from run to run.
 var varyingFields = regexp.MustCompile(`"(raft_term|TTL|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|dbSizeQuota|hash|token)":("[^"]*"|[0-9]+)`)
 
+// oldErrorFields matches the fields of etcd 3.5 at the end of Holdfast's errors. The scripts are recorded from etcd 3.7,
+// so they omit those fields; internal/test/migration compares them with older versions.
+var oldErrorFields = regexp.MustCompile(`(?:,"error":"(?:[^"\\]|\\.)*"|,"grpc_code":\d+,"http_code":\d+,"http_status":"[^"]*")}`)
+
 // show returns a body, as JSON without spaces, which protobuf's encoder varies.
 func (s *httpScript) show(body []byte) string {
 	var b strings.Builder
@@ -164,6 +168,7 @@ func (s *httpScript) show(body []byte) string {
 	}
 	text := s.names.known.Replace(b.String())
 	text = strings.ReplaceAll(text, "\u00a0", " ") // protobuf's errors have one or the other, by the binary's hash
+	text = oldErrorFields.ReplaceAllString(text, "}")
 	text = varyingFields.ReplaceAllString(text, `"$1":<n>`)
 	if !strings.HasSuffix(text, "\n") {
 		text += "\n"

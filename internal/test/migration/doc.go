@@ -10,6 +10,7 @@
 // still agree. One more run starts from a database that was upgraded through all the versions.
 //
 // TestUnderLoad stops or kills each version while clients write, and expects every acknowledged key after the import.
+// TestJSONErrorsOfEachVersion and TestTokensAreRefusedAfterMove cover clients that outlive a move.
 // TestV2KeysStayBehind compares the import's warning with the keys that the v2 API of 3.4 and 3.5 lists.
 //
 //	make migration
