@@ -10,6 +10,7 @@
 //	diagnose      top, du
 //	access        user, role, auth
 //	backup        backup, restore, archive, export, import, check, recover, salvage, set-aside, wal, snapshot
+//	migrate       migrate
 //	etcdctl       endpoint, defrag
 package ctl
 
@@ -30,6 +31,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys"
 	"github.com/holdfast-db/holdfast/ctl/internal/kv"
+	"github.com/holdfast-db/holdfast/ctl/internal/migrate"
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -83,7 +85,7 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 		cmdline.Group("Coordination", coordination.Commands()...),
 		cmdline.Group("Cluster", slices.Concat(admin.ClusterCommands(), diagnose.Commands(), etcdctl.Commands())...),
 		cmdline.Group("Access control", access.Commands()...),
-		cmdline.Group("Backup and recovery", backup.Commands()...),
+		cmdline.Group("Backup and recovery", append(backup.Commands(), migrate.NewCommand())...),
 		more,
 		[]*cobra.Command{serve.NewVersion()},
 	)

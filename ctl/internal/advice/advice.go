@@ -90,7 +90,7 @@ var ByCode = map[reason.Code]string{
 
 	reason.AlarmNoSpace: "see what fills the quota (holdfast du), delete keys (holdfast del PREFIX --prefix), compact their old versions (holdfast compaction REVISION --physical, with the revision that " +
 		"holdfast status shows afterwards), or raise --quota-backend-bytes on all members; then allow writes again: holdfast alarm disarm",
-	reason.AlarmCorrupt:  "holdfast status names the member whose data differs. Keep a copy of that data; once the member is replaced or removed: holdfast alarm disarm",
+	reason.AlarmCorrupt:  "holdfast status names the member whose data differs. Keep a copy of that data; once the member is replaced or removed: holdfast alarm disarm. If the alarm is the fence of a migration, run holdfast migrate finish or abort instead",
 	reason.AlarmConflict: "keep that member's data: it may have acknowledged writes that the cluster lacks, and holdfast salvage exports them. Once you have chosen a side: holdfast alarm disarm",
 
 	reason.PeerOtherLineage:    "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",

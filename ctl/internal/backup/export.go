@@ -75,6 +75,12 @@ func warn(cmd *cobra.Command, warnings ...string) {
 	}
 }
 
+// SaveSnapshot saves the snapshot of the client's only endpoint, as export does.
+func SaveSnapshot(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration) error {
+	_, err := export(ctx, c, path, timeout)
+	return err
+}
+
 // exported describes a saved snapshot.
 type exported struct {
 	bytes   int64

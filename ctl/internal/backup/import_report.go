@@ -33,6 +33,13 @@ type importReport struct {
 
 // reportImport prints the adjustments and warnings for a snapshot file, and returns the report.
 func reportImport(cmd *cobra.Command, cfg server.Config, got server.Imported) importReport {
+	r := describeImport(cfg, got)
+	r.Warnings = append(r.Warnings, r.obstacles(cfg, got)...)
+	r.printWarnings(cmd)
+	return r
+}
+
+func describeImport(cfg server.Config, got server.Imported) importReport {
 	limit, _ := capacity.LimitFor(cfg.MemoryLimitBytes) // after an error, the member uses the same fallback
 	r := importReport{
 		SourceVersion: got.SourceVersion, CompactRevision: max(got.CompactRevision, 0), Leases: got.Leases, Users: got.Users,
@@ -47,31 +54,39 @@ func reportImport(cmd *cobra.Command, cfg server.Config, got server.Imported) im
 	}
 	if got.NoSpaceAlarm {
 		r.Alarms = append(r.Alarms, "NOSPACE")
-		r.addWarning("the NOSPACE alarm stays active, so the cluster rejects writes that add data; run holdfast alarm disarm once the data is below the quota")
 	}
 	if got.CorruptAlarm {
 		r.Alarms = append(r.Alarms, "CORRUPT")
-		r.addWarning("the CORRUPT alarm stays active, so the cluster rejects reads and writes; make sure that the snapshot is from an intact member, then run holdfast alarm disarm")
-	}
-	if allowed := capacity.DataFor(limit.Bytes); allowed > 0 && got.Bytes >= allowed {
-		r.addWarning("the data (%s) exceeds the %s that a memory limit of %s (%s) allows, so the member will reject writes that add data, and may run out of memory; give it more than %s, or delete keys and compact before the snapshot",
-			cli.BytesText(got.Bytes), cli.BytesText(allowed), cli.BytesText(limit.Bytes), limit.Source, cli.BytesText(r.MemoryNeeded))
-	}
-	if quota := cmp.Or(cfg.QuotaBytes, server.DefaultQuotaBytes); quota > 0 && got.Bytes >= quota {
-		r.addWarning("the data (%s) exceeds the quota of %s, so the cluster will reject writes that add data; raise --quota-backend-bytes",
-			cli.BytesText(got.Bytes), cli.BytesText(quota))
-	}
-	for _, line := range r.Adjustments {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning: adjusted", line)
-	}
-	for _, line := range r.Warnings {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", line)
 	}
 	return r
 }
 
-func (r *importReport) addWarning(format string, args ...any) {
-	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+// obstacles returns the reasons for which the new cluster will reject writes.
+func (r *importReport) obstacles(cfg server.Config, got server.Imported) (lines []string) {
+	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	if got.NoSpaceAlarm {
+		add("the NOSPACE alarm stays active, so the cluster rejects writes that add data; run holdfast alarm disarm once the data is below the quota")
+	}
+	if got.CorruptAlarm {
+		add("the CORRUPT alarm stays active, so the cluster rejects writes. In a snapshot of holdfast migrate prepare, that alarm is the fence: leave it to holdfast migrate finish. " +
+			"Otherwise make sure that the snapshot is from an intact member, then run holdfast alarm disarm")
+	}
+	if allowed := capacity.DataFor(r.MemoryLimit); allowed > 0 && got.Bytes >= allowed {
+		add("the data (%s) exceeds the %s that a memory limit of %s (%s) allows, so the member will reject writes that add data, and may run out of memory; give it more than %s, or delete keys and compact before the snapshot",
+			cli.BytesText(got.Bytes), cli.BytesText(allowed), cli.BytesText(r.MemoryLimit), r.limitSource, cli.BytesText(r.MemoryNeeded))
+	}
+	if quota := cmp.Or(cfg.QuotaBytes, server.DefaultQuotaBytes); quota > 0 && got.Bytes >= quota {
+		add("the data (%s) exceeds the quota of %s, so the cluster will reject writes that add data; raise --quota-backend-bytes",
+			cli.BytesText(got.Bytes), cli.BytesText(quota))
+	}
+	return lines
+}
+
+func (r *importReport) printWarnings(cmd *cobra.Command) {
+	for _, line := range r.Adjustments {
+		warn(cmd, "adjusted "+line)
+	}
+	warn(cmd, r.Warnings...)
 }
 
 // printRehearsal prints the result of import --dry-run.
