@@ -48,7 +48,7 @@ func conditionOf(text string) reason.Condition {
 
 var alarmEffects = map[reason.Code]string{
 	reason.AlarmNoSpace:  ": the cluster refuses writes",
-	reason.AlarmCorrupt:  ": the cluster refuses requests",
+	reason.AlarmCorrupt:  ": the cluster refuses writes",
 	reason.AlarmConflict: ", which committed different entries than the cluster did; holdfast alarm list shows the alarm as CORRUPT",
 }
 

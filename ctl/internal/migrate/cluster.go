@@ -91,7 +91,7 @@ func (s *step) connect(ctx context.Context, accept func(identity) error) (*clust
 		return c, nil
 	}
 	if s.allowMissing && len(c.members) > 0 {
-		s.warn("not checked: %v", missing)
+		s.addWarning("not checked: %v", missing)
 		return c, nil
 	}
 	c.close()

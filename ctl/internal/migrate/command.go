@@ -92,7 +92,7 @@ func (s *step) bindAllowMissing(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&s.allowMissing, "allow-missing-members", false, "continue without checking the members that don't respond at their client URLs")
 }
 
-func (s *step) warn(format string, args ...any) {
+func (s *step) addWarning(format string, args ...any) {
 	warning := fmt.Sprintf(format, args...)
 	s.warnings = append(s.warnings, warning)
 	fmt.Fprintln(s.stderr, "warning:", warning)

@@ -91,6 +91,6 @@ func alarmText(a *pb.AlarmMember) string {
 
 func (s *step) warnOfOtherAlarms(c *cluster, f fence) {
 	for _, a := range f.otherAlarms(c) {
-		s.warn("%s stays active, because this migration didn't raise it; holdfast status shows the next step", alarmText(a))
+		s.addWarning("%s stays active, because this migration didn't raise it; holdfast status shows the next step", alarmText(a))
 	}
 }

@@ -165,7 +165,7 @@ func (s *step) acceptUnfenced(c *cluster) error {
 			"if that cluster has no writes that you need, %s", c.identity, j.New.Revision, s.wayOut()))
 	}
 	j.NewCluster = c.identity
-	s.warn("the fence's alarm in cluster %s was disarmed by hand; the keys at revision %d equal the old cluster's, but leases, users and roles were not compared", c.identity, j.New.Revision)
+	s.addWarning("the fence's alarm in cluster %s was disarmed by hand; the keys at revision %d equal the old cluster's, but leases, users and roles were not compared", c.identity, j.New.Revision)
 	return nil
 }
 

@@ -121,7 +121,7 @@ func (s *step) fenceAndSave(c *cluster) error {
 		if outdated == "" {
 			return nil
 		}
-		s.warn("the snapshot is replaced, because %s; remove every copy of the former snapshot, and every data directory that was made from it", outdated)
+		s.addWarning("the snapshot is replaced, because %s; remove every copy of the former snapshot, and every data directory that was made from it", outdated)
 	}
 	if err := j.dropSnapshot(fencing); err != nil {
 		return err
@@ -166,7 +166,7 @@ func (s *step) save(c *cluster, witness *member, old *facts) error {
 		return cli.ExitWith(cli.ExitDisk, err)
 	}
 	for _, line := range saved.adjustments {
-		s.warn("the import will adjust %s", line)
+		s.addWarning("the import will adjust %s", line)
 	}
 	s.warnOfOtherAlarms(c, fence(j.Fence))
 	j.Old = old
