@@ -2,10 +2,10 @@
 // the packages below ctl/internal:
 //
 //	serve         serve, local, config, gateway, grpc-proxy, version
-//	keys          put, get, ls, del, watch, compaction
+//	keys          put, get, ls, del, edit, txn, watch, env, compaction
 //	kv            kv history, diff, rollback, export, import
 //	console       console
-//	coordination  lock, elect, lease
+//	coordination  lock, elect, register, lease
 //	admin         status, health, member, move-leader, alarm, doctor, support, cert
 //	diagnose      top, du
 //	access        user, role, auth

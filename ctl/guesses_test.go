@@ -17,7 +17,6 @@ var wrongGuesses = []struct {
 	advice, works string
 }{
 	// etcdctl
-	{"txn", 64, "put --if-revision", "put txn v --if-revision 0"},
 	{"put k v --prev-kv", 64, "holdfast kv history KEY", "kv history /app/a"},
 	{"put k v --swap-with-index 2", 64, "--if-revision REV", "put /app/a 1 --if-revision 2"},
 	{"mk k v", 64, "--if-revision 0", "put mk v --if-revision 0"},
@@ -47,6 +46,8 @@ var wrongGuesses = []struct {
 	{"operator raft list-peers", 64, `"holdfast status"`, "status"},
 	{"join 10.0.0.1", 64, "member add NAME --peer-urls URL", "member add --help"},
 	{"acl", 64, `"holdfast user"`, "user list"},
+	{"exec app", 64, "env PREFIX -- COMMAND", "env --help"},
+	{"services register web", 64, "register KEY VALUE -- COMMAND", "register --help"},
 	{"session create", 64, `"holdfast lease"`, "lease grant 60"},
 	{"snapshot inspect f", 64, "snapshot status FILE", "snapshot status backups/b.db"},
 
@@ -58,6 +59,7 @@ var wrongGuesses = []struct {
 	{"expire k 10", 64, "--ttl SECONDS", "put ex v --ttl 10"},
 	{"exists k", 64, `"holdfast get KEY"`, "get k"},
 	{"get a b c", 64, "use --prefix", "get --prefix /app/"},
+	{"MULTI", 64, `"holdfast txn"`, "txn --help"},
 	{"ping", 64, `"holdfast health"`, "health"},
 	{"info", 64, `"holdfast status"`, "status"},
 	{"subscribe k", 64, "holdfast watch", "watch --help"},

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -18,6 +20,12 @@ const (
 	ExitUnavailable = 69
 	ExitDisk        = 74
 	ExitConfig      = 78
+)
+
+// The exit codes of a shell for a command that can't start.
+const (
+	ExitNotExecutable = 126
+	ExitNoCommand     = 127
 )
 
 // ExitError is an error with the process's exit code.
@@ -46,6 +54,15 @@ func ExitSilently(code int) error {
 		return nil
 	}
 	return ExitWith(code, ErrSilent)
+}
+
+// StartError explains why the user's command can't start, with the exit code of a shell.
+func StartError(err error) error {
+	code := ExitNotExecutable
+	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
+		code = ExitNoCommand
+	}
+	return ExitWith(code, fmt.Errorf("%w; pass a program and its arguments, or sh -c 'SCRIPT'", err))
 }
 
 // Run adapts f to cobra and gives each of its errors an exit code. Errors without

@@ -26,6 +26,8 @@ var (
 		"server/install.go":            {"import", "restore"},
 		"server/install_marker.go":     {"import"},
 	}
+	// txnSyntax lists the files that also name the flags of a request in the input of txn.
+	txnSyntax = []string{"ctl/internal/etcdctl/txn_request.go", "ctl/internal/keys/txn.go"}
 )
 
 // Every flag in a message or a help text exists. After "holdfast COMMAND", that command has the flag.
@@ -52,6 +54,7 @@ func TestAdvisedFlagsExist(t *testing.T) {
 					commands = []string{"serve"}
 				case flag == "":
 					program, commands = "", messagesOf[file]
+				case slices.Contains(txnSyntax, file) && txnAcceptsFlag(flag):
 				case program == "" || program == "holdfast":
 					checked++
 					if !acceptsFlag(root, flag) || slices.ContainsFunc(commands, func(words string) bool {
@@ -81,6 +84,16 @@ func acceptsFlag(cmd *cobra.Command, name string) bool {
 		}
 	}
 	return slices.ContainsFunc(cmd.Commands(), func(sub *cobra.Command) bool { return acceptsFlag(sub, name) })
+}
+
+// txnAcceptsFlag reports whether get, put or del has a flag in the input of txn. The input is incomplete, so nothing is sent.
+func txnAcceptsFlag(name string) bool {
+	root := newRoot()
+	root.SetArgs([]string{"txn", "--endpoints", "127.0.0.1:1"})
+	return slices.ContainsFunc([]string{"get", "put", "del"}, func(request string) bool {
+		root.SetIn(strings.NewReader("\n" + request + " k --" + name + "\n"))
+		return !strings.Contains(root.Execute().Error(), "unknown flag")
+	})
 }
 
 // stringLiterals returns the string literals of the non-test files below dirs, by file.

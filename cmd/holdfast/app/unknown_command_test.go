@@ -59,13 +59,13 @@ func TestAdviceForEtcdctlUsers(t *testing.T) {
 		"--insecure-skip-tls-verify --user a:b -w json del": "usage: holdfast del KEY",
 		"--peer-urls http://127.0.0.1:1 member add":         "usage: holdfast member add",
 		"--endpoints 127.0.0.1:1 local":                     "before its flags: holdfast local",
-		"--endpoints 127.0.0.1:1 txn":                       `"etcdctl txn"`,
+		"--endpoints 127.0.0.1:1 make-mirror":               `"etcdctl make-mirror"`,
 		"delete k":                                          `"holdfast del"`,
 		"snap sa":                                           "usage: holdfast snapshot save FILE",
 		"member re n1":                                      "use one of: list",
 		"endpoint nonsense":                                 "use one of: status",
 		"compact":                                           "usage: holdfast compaction REVISION",
-		"txn":                                               `"etcdctl txn"`,
+		"make-mirror":                                       `"etcdctl make-mirror"`,
 		"history /app/x":                                    `"holdfast kv history KEY"`,
 	} {
 		wantUsageError(t, args, want)

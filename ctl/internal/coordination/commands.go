@@ -1,4 +1,4 @@
-// Package coordination implements the commands lock, elect and lease.
+// Package coordination implements the commands lock, elect, register and lease.
 //
 // A lock or an election is a queue of leased keys NAME/LEASE, ordered by create revision, as in etcdctl, the client
 // libraries and the Lock and Election services. This package doesn't use client/v3's concurrency package, which fails
@@ -9,22 +9,24 @@
 //	queue.go      joins the queue, reads the position, and watches a key
 //	holder.go     acquires, holds and releases, for lock and elect
 //	wait.go       waits for the turn, and reports who holds the lock
+//	wrapper.go    starts the user's command, and passes signals on
 //	supervise.go  stops the user's command before the lease can expire
 //	leftovers.go  limits the wait for processes that outlive the command
 //	hold_for.go   keeps a lock after this process has exited
+//	register.go   keeps a leased key while a command runs
 package coordination
 
 import "github.com/spf13/cobra"
 
-// Commands returns the commands for locks, elections and leases.
-func Commands() []*cobra.Command { return []*cobra.Command{newLock(), newElect(), newLease()} }
+// Commands returns the commands for locks, elections, registrations and leases.
+func Commands() []*cobra.Command {
+	return []*cobra.Command{newLock(), newElect(), newRegister(), newLease()}
+}
 
-// Exit codes of lock and elect. From 126, the codes are those of a shell.
+// Exit codes of lock and elect.
 const (
-	exitBusy          = 75
-	exitLost          = 76
-	exitLeftovers     = 124 // as from timeout(1)
-	exitNotExecutable = 126
-	exitNoCommand     = 127
-	exitSignal        = 128 // plus the number of the signal
+	exitBusy      = 75
+	exitLost      = 76
+	exitLeftovers = 124 // as from timeout(1)
+	exitSignal    = 128 // plus the number of the signal, as in a shell
 )

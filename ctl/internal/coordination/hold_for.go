@@ -19,7 +19,7 @@ func (h *holder) keepFor(remainder time.Duration) error {
 	c := h.place.cluster
 	ctx, cancel := context.WithTimeout(context.Background(), h.Timeout)
 	defer cancel()
-	unrenewed, err := grant(ctx, c, cli.TTL((remainder-1)/time.Second+1))
+	unrenewed, err := sendFirst(ctx, c, grant(cli.TTL((remainder-1)/time.Second+1)))
 	if err != nil {
 		return err
 	}

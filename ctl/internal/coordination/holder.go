@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,7 +13,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
-	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -24,24 +20,20 @@ import (
 // holder is one run of lock, or of elect as a candidate.
 type holder struct {
 	conn.ClientFlags
+	wrapper
 	ttl                      cli.TTL
 	wait, killAfter, holdFor duration
 	noWait, timeoutGiven     bool
 	election                 bool
 	name, value              string
-	command                  *exec.Cmd // nil: hold until a signal arrives
 
-	started     time.Time
-	out         *cli.Printer
-	log         *logpipe.Writer // standard error, which must not block the supervision of the command
-	signals     chan os.Signal
-	interrupted bool // SIGINT was received
-	ctrlC       bool // SIGINT came from the terminal, so the command's exit code is irrelevant
-	cluster     *cluster
-	lease       *lease
-	place       *place
-	keepLease   bool  // --hold-for failed to move the key, so the lease is left to expire
-	token       int64 // the fencing token
+	started   time.Time
+	out       *cli.Printer
+	cluster   *cluster
+	lease     *lease
+	place     *place
+	keepLease bool  // --hold-for failed to move the key, so the lease is left to expire
+	token     int64 // the fencing token
 }
 
 func (h *holder) bind(cmd *cobra.Command) {
@@ -79,10 +71,9 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 	}
 	if len(command) > 0 {
 		h.ReserveInput()
-		if _, err := exec.LookPath(command[0]); err != nil {
-			return startError(err)
+		if err := h.findCommand(command); err != nil {
+			return err
 		}
-		h.command = exec.Command(command[0], command[1:]...)
 	}
 	h.log = logpipe.New(cmd.ErrOrStderr(), nil)
 	c, err := newCluster(cmd.Context(), &h.Flags, h.log)
@@ -92,11 +83,10 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 	defer c.close()
 	h.cluster = c
 	h.started = time.Now() // after the password prompt, which doesn't count toward --wait
-	if h.lease, err = grant(cmd.Context(), c, h.ttl); err != nil {
+	if h.lease, err = sendFirst(cmd.Context(), c, grant(h.ttl)); err != nil {
 		return h.ExplainRefusal(err)
 	}
-	h.signals = make(chan os.Signal, 8)
-	signal.Notify(h.signals, cli.EndSignals()...)
+	h.catchSignals()
 	err = h.hold(cmd.Context(), c)
 	if !h.keepLease {
 		if err := h.lease.revoke(c); err != nil {
@@ -109,23 +99,6 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 	return h.ExplainRefusal(err)
 }
 
-// endIfInterrupted flushes the log, and ends this process by SIGINT after Ctrl-C, as flock(1) does. After any other
-// exit, bash continues the calling script.
-func (h *holder) endIfInterrupted(result error) {
-	for signal.Stop(h.signals); len(h.signals) > 0; { // signals that arrived during the release
-		if <-h.signals == os.Interrupt && !h.interrupted && h.command != nil {
-			h.ctrlC = true
-		}
-	}
-	end := h.ctrlC || h.interrupted && cli.ExitCode(result) == exitSignal+int(syscall.SIGINT)
-	if end = end && platform.Interruptible; end && result != nil && !errors.Is(result, cli.ErrSilent) {
-		h.logf("%v", result)
-	}
-	if h.log.Flush(); end {
-		platform.ExitInterrupted()
-	}
-}
-
 // hold waits for the turn and runs the command. When hold returns, no process of the command remains.
 func (h *holder) hold(ctx context.Context, c *cluster) error {
 	ctx, lose := context.WithCancelCause(ctx)
@@ -135,8 +108,7 @@ func (h *holder) hold(ctx context.Context, c *cluster) error {
 	go func() { acquired <- h.NameTimeout(h.acquire(ctx, c, lose)) }()
 	select {
 	case s := <-h.signals:
-		h.interrupted = s == os.Interrupt
-		return cli.ExitSilently(exitSignal + int(s.(syscall.Signal)))
+		return h.abandon(s)
 	case err := <-acquired:
 		if err = cmp.Or(context.Cause(ctx), err); errors.Is(err, errKeyGone) || errors.Is(err, rpctypes.ErrLeaseNotFound) {
 			return cli.ExitWith(exitLost, fmt.Errorf("lost the place in the queue of %s: %w; run the command again", keyspace.Text(h.name), errKeyGone))
@@ -194,19 +166,6 @@ func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCau
 	return nil
 }
 
-// monitor calls lose once task has found that the key or the lease is gone. Any other refusal, as after a change of the
-// password, doesn't end the lease, so the task is repeated.
-func (h *holder) monitor(ctx context.Context, action string, lose context.CancelCauseFunc, task func() error) {
-	for pause := time.Duration(0); sleep(ctx, pause); pause = pollEvery {
-		switch err := task(); {
-		case err == nil, errors.Is(err, rpctypes.ErrLeaseNotFound):
-			lose(errKeyGone)
-		case pause == 0 && ctx.Err() == nil:
-			h.logf("can't %s, and will keep trying: %v", action, err)
-		}
-	}
-}
-
 // whyNoRenewal suggests a longer TTL unless an endpoint refuses the login, the TLS settings or the protocol, which no TTL outlasts.
 func (h *holder) whyNoRenewal() error {
 	if refusal := h.lease.refusal.Load(); refusal != nil {
@@ -220,10 +179,6 @@ func (h *holder) whyNoRenewal() error {
 
 func (h *holder) lost(cause error) error {
 	return cli.ExitWith(exitLost, fmt.Errorf("lost %s: %w", keyspace.Text(h.name), cause))
-}
-
-func (h *holder) logf(format string, args ...any) {
-	fmt.Fprintf(h.log, "holdfast: "+format+"\n", args...)
 }
 
 // printHolder prints the key and, for an election, the value on a second line, as etcdctl does.

@@ -19,8 +19,8 @@ const (
 // leftovers is the state of the processes that remain after the command has exited, such as a filter of its output or
 // a service that is shutting down. They would overlap with the next holder, so the lock is held until they have exited.
 type leftovers struct {
-	exitedAt, terminatedAt time.Time // the command's exit, and SIGTERM; zero until then
-	reported               bool
+	terminatedAt time.Time // of SIGTERM; zero until then
+	reported     bool
 }
 
 // failingOver reports whether a leader's command has ended by itself. Its remaining processes must not delay the next leader.

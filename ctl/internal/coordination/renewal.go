@@ -68,8 +68,9 @@ type renewalStream struct {
 	cancel context.CancelFunc
 }
 
-func grant(ctx context.Context, c *cluster, ttl cli.TTL) (*lease, error) {
-	return sendFirst(ctx, c, func(ctx context.Context, client *clientv3.Client) (*lease, error) {
+// grant returns a request for a new lease.
+func grant(ttl cli.TTL) request[*lease] {
+	return func(ctx context.Context, client *clientv3.Client) (*lease, error) {
 		sent := uptime()
 		resp, err := client.Grant(ctx, int64(ttl)) // a duplicate lease has no key, and expires
 		if err != nil {
@@ -78,7 +79,7 @@ func grant(ctx context.Context, c *cluster, ttl cli.TTL) (*lease, error) {
 		l := &lease{id: resp.ID, renewed: make(chan struct{}, 1)}
 		l.last.Store(&renewal{sent, time.Duration(resp.TTL) * time.Second})
 		return l, nil
-	})
+	}
 }
 
 // keepAlive renews the lease until a member refuses or ctx ends.
@@ -131,6 +132,13 @@ func (l *lease) renew(ctx context.Context, client *clientv3.Client) (_ *renewal,
 		return nil, rpctypes.ErrLeaseNotFound
 	}
 	return &renewal{sent, time.Duration(resp.TTL) * time.Second}, nil
+}
+
+// closeStreams releases the idle streams of a lease that has ended.
+func (l *lease) closeStreams() {
+	for _, idle := range l.streams.Range {
+		idle.(*renewalStream).cancel()
+	}
 }
 
 // revoke ends the lease, which deletes its keys. It gives up after --timeout.

@@ -47,6 +47,7 @@ func TestCtrlCEndsTheCallingScript(t *testing.T) {
 		{"signal caught", "bash", `holdfast lock l -- sh -c 'trap "exit 0" INT; ` + busy + `'`, "ready"},
 		{"signal caught after a read", "bash", `holdfast lock l -- sh -c 'trap "exit 1" INT; read a; ` + busy + `'`, "ready"},
 		{"sh calls", "sh", `holdfast elect l v -- sh -c 'read a; ` + busy + `'`, "ready"},
+		{"register", "bash", `holdfast register k v -- sh -c 'trap "exit 1" INT; read a; ` + busy + `'`, "ready"},
 		{"remaining process", "bash", `holdfast lock l --kill-after 0 -- sh -c 'read a; sleep 3600 &'`, "remaining processes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

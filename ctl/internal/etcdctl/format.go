@@ -1,5 +1,6 @@
-// Package etcdctl has the output formats of etcdctl 3.7, and its commands endpoint and defrag, so that runbooks work
-// with either program. The help omits these commands, because status and health say more.
+// Package etcdctl has the output formats of etcdctl 3.7, its syntax of transactions, and its commands endpoint and defrag, so
+// that runbooks work with either program. The help omits these commands,
+// because status and health say more.
 package etcdctl
 
 import (

@@ -14,11 +14,16 @@ import (
 
 // RollbackCommand returns a "holdfast kv rollback" command line for the cluster that cmd has used.
 func RollbackCommand(cmd *cobra.Command, f *conn.Flags, keys, flags []string) string {
+	return CommandLine(cmd, f, "kv rollback", keys, flags)
+}
+
+// CommandLine returns a line that runs another command on the cluster that cmd has used.
+func CommandLine(cmd *cobra.Command, f *conn.Flags, command string, keys, flags []string) string {
 	words := append(shellWords(slices.Concat(keys, flags, connection(cmd, f))), login(cmd)...)
 	if slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, "-") }) {
 		words = slices.Concat(words[len(keys):], []string{"--"}, words[:len(keys)])
 	}
-	return cmd.Root().Name() + " kv rollback " + strings.Join(words, " ")
+	return cmd.Root().Name() + " " + command + " " + strings.Join(words, " ")
 }
 
 // connection returns the flags that reach the same cluster. The flags include values

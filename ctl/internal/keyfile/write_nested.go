@@ -70,6 +70,15 @@ var (
 	shellName     = lazy.Regexp(`^[A-Za-z_]\w*$`)
 )
 
+// VariableName returns the environment variable for a key without its prefix: DB_PORT for db/port.
+func VariableName(name string) (string, error) {
+	name = envSeparators.Replace(name)
+	if !shellName.MatchString(name) {
+		return "", fmt.Errorf("%s is not the name of a variable", shown(name))
+	}
+	return strings.ToUpper(name), nil
+}
+
 // path returns the names that lead to an entry's value in the file.
 func (w *NestedWriter) path(e keyspace.Entry) ([]string, error) {
 	name := e.Key[len(w.prefix):]
@@ -88,10 +97,8 @@ func (w *NestedWriter) path(e keyspace.Entry) ([]string, error) {
 	case w.format == Properties:
 		return []string{strings.Join(path, ".")}, nil
 	case w.format == Env:
-		if name = envSeparators.Replace(name); !shellName.MatchString(name) {
-			return nil, fmt.Errorf("%s is not the name of a variable", shown(name))
-		}
-		return []string{strings.ToUpper(name)}, nil
+		variable, err := VariableName(name)
+		return []string{variable}, err
 	case len(path) >= depthMax:
 		return nil, fmt.Errorf("the nesting would be deeper than %d levels", depthMax)
 	}

@@ -1,4 +1,4 @@
-// Package keys implements the everyday commands for keys: put, get, ls, del, watch and compaction.
+// Package keys implements the everyday commands for keys: put, get, ls, del, edit, txn, watch, env and compaction.
 package keys
 
 import (
@@ -14,11 +14,12 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
 // Commands returns the commands that read and write keys.
 func Commands() []*cobra.Command {
-	return []*cobra.Command{newPut(), newGet(), newLs(), newDel(), newWatch(), newCompaction()}
+	return []*cobra.Command{newPut(), newGet(), newLs(), newDel(), newEdit(), newTxn(), newWatch(), newEnv(), newCompaction()}
 }
 
 // oneKey requires one argument. In etcdctl, a second argument is the end of a range.
@@ -31,6 +32,21 @@ func oneKey(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("%w; for several keys use --prefix, or etcdctl for any other range", err)
 	}
 	return err
+}
+
+// withStore connects and runs do, with a timeout for each request.
+func withStore(ctx context.Context, f *conn.Flags, config clientv3.Config, do func(context.Context, keyspace.Store) error) error {
+	s, err := f.OpenWith(ctx, config)
+	if err != nil {
+		return f.NameTimeout(err)
+	}
+	defer s.Close()
+	err = do(s.Context, keyspace.Store{Client: s.Client, Timeout: f.Timeout})
+	if unknown, ok := errors.AsType[*keyspace.UnknownError](err); ok { // the diagnosis must replace only the cause
+		unknown.Err = f.NameTimeout(s.Explain(unknown.Err))
+		return cli.ExitWith(cli.ExitUnavailable, err)
+	}
+	return f.NameTimeout(s.Explain(err))
 }
 
 var errNotFound = errors.New("no such key")

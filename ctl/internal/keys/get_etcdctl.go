@@ -2,14 +2,11 @@ package keys
 
 import (
 	"bufio"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/pflag"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
@@ -41,15 +38,12 @@ func (g *etcdctlGet) flags() *pflag.FlagSet {
 
 // options checks the flags, and returns their options and the option for a range's end, the second of args.
 func (g *etcdctlGet) options(args []string, prefix bool, format string) ([]clientv3.OpOption, error) {
-	order, knownOrder := pb.RangeRequest_SortOrder_value[strings.ToUpper(cmp.Or(g.order, "none"))]
-	target, knownTarget := pb.RangeRequest_SortTarget_value[strings.Replace(strings.ToUpper(cmp.Or(g.sortBy, "key")), "MODIFY", "MOD", 1)]
+	target, order, err := etcdctl.ParseSort(g.sortBy, g.order)
 	opts := append(*g.consistency, clientv3.WithSort(clientv3.SortTarget(target), clientv3.SortOrder(order)),
 		clientv3.WithMinCreateRev(g.minCreate), clientv3.WithMaxCreateRev(g.maxCreate), clientv3.WithMinModRev(g.minMod), clientv3.WithMaxModRev(g.maxMod))
 	switch {
-	case !knownOrder:
-		return nil, fmt.Errorf("unknown --order %q: use ASCEND or DESCEND", g.order)
-	case !knownTarget:
-		return nil, fmt.Errorf("unknown --sort-by %q: use CREATE, KEY, MODIFY, VALUE or VERSION", g.sortBy)
+	case err != nil:
+		return nil, err
 	case g.countOnly && format != "fields":
 		return nil, errors.New("--count-only needs another output format: add -w fields")
 	case g.valueOnly && (format == "json" || format == "fields"):
@@ -78,8 +72,7 @@ func (g *etcdctlGet) print(out io.Writer, resp *clientv3.GetResponse) error {
 	}
 	fmt.Fprint(w, etcdctl.HeaderFields(resp.Header))
 	for _, kv := range resp.Kvs {
-		fmt.Fprint(w, etcdctl.Fields("Key", kv.Key, "CreateRevision", kv.CreateRevision, "ModRevision", kv.ModRevision,
-			"Version", kv.Version, "Value", kv.Value, "Lease", kv.Lease))
+		fmt.Fprint(w, etcdctl.KeyFields("", kv))
 	}
 	fmt.Fprint(w, etcdctl.Fields("More", resp.More, "Count", resp.Count))
 	return w.Flush()

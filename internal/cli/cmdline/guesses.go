@@ -39,7 +39,6 @@ const (
 
 var commandGuesses = []guess{
 	// etcdctl
-	{"", "txn multi", `use "holdfast put --if-revision" for a compare-and-swap, or "etcdctl txn", which works with Holdfast`},
 	{"", "make-mirror", `use "etcdctl make-mirror", which works with Holdfast`},
 	{"", "downgrade", "use the rollback procedure in docs/upgrade.md"},
 	{"", "options connection", `use "holdfast help connection", which lists the connection flags`},
@@ -62,6 +61,9 @@ var commandGuesses = []guess{
 	{"", "undo", `use "holdfast kv rollback"`},
 	{"", "dump", `use "holdfast kv export PREFIX" for keys as text, or "holdfast backup DIR" for the whole store`},
 	{"", "ui web gui dashboard", consoleAdvice},
+	{"", "multi transaction", `use "holdfast txn"`},
+	{"", "exec envconsul", `use "holdfast env PREFIX -- COMMAND", which passes keys as environment variables`},
+	{"", "service services announce deregister", `use "holdfast register KEY VALUE -- COMMAND", which deletes the key when COMMAND ends`},
 	{"", "unlock", lockAdvice},
 	{"", "session", `use "holdfast lease"`},
 	{"lease", "ttl", `use "holdfast lease timetolive ID"`},
@@ -69,7 +71,8 @@ var commandGuesses = []guess{
 	{"lease", "renew", `use "holdfast lease keep-alive ID"`},
 
 	// Clusters
-	{"", "agent server start run", `use "holdfast serve" for one member, or "holdfast local" for a cluster on this machine`},
+	{"", "agent server start", `use "holdfast serve" for one member, or "holdfast local" for a cluster on this machine`},
+	{"", "run", `use "holdfast serve" for one member, "holdfast local" for a cluster, or "holdfast env PREFIX -- COMMAND" for a program with keys as variables`},
 	{"", "stop shutdown", "send SIGTERM to the member's process, or press Ctrl-C in its terminal"},
 	{"", "members nodes peers", `use "holdfast member list", or "holdfast status" for each member's state`},
 	{"", "info cluster leader operator", `use "holdfast status" for the leader and each member's state, or "holdfast member" to change the members`},

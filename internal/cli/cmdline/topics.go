@@ -18,7 +18,7 @@ const exitCodes = `Exit codes:
       history: the check is undecided
   64  invalid command line, or an unknown key in the configuration file
   65  the data directory or snapshot is damaged, or the data belongs to another
-      member; history: the input is malformed
+      member; history, txn, env, edit: the input or a key is unusable
   69  the cluster is unreachable, has no leader or is unhealthy; for a server,
       the machine doesn't have the listen IP address, or a DNS lookup failed
   74  disk error; a server exits so that no data is lost

@@ -149,6 +149,13 @@ func renewsUntilRevoked(t *testing.T, s *stage, j *shellJob) {
 	quits(1, "was revoked")(t, s, j)
 }
 
+func registersAgain(t *testing.T, s *stage, _ *shellJob) {
+	registered := func() bool { return must(s.root.Get(patient(t), "web/a"))(t).Count == 1 }
+	poll.Until(t, "the registration", registered)
+	must(s.root.Delete(patient(t), "web/a"))(t)
+	poll.Until(t, "a new registration", registered)
+}
+
 func archivesCurrent(t *testing.T, s *stage, j *shellJob) {
 	poll.Within(t, poll.Limit, func() error {
 		if out, _ := holdfast(t, "kv", "history", "k", "--archive", filepath.Join(s.dir, "archive")); !strings.Contains(out, "current") {
@@ -213,6 +220,7 @@ var longRunning = []struct {
 		fates{"restore": shows("founder"), "password": quits(1, wrongPassword)}},
 	{"lease keep-alive", "lease keep-alive $LEASE", "renewed", -1, renewsUntilRevoked,
 		fates{"restore": quits(1, "was revoked"), "password": quits(1, wrongPassword)}},
+	{"register", "register web/a here --ttl $TTL -- sleep 3600", "registered web/a", 143, registersAgain, fates{"password": shows(wrongPassword)}},
 	{"backup", "backup --follow archive", "following", 0, archivesCurrent, fates{"password": quits(1, wrongPassword)}},
 	{"console", "console --listen 127.0.0.1:0", "Open this URL", 0, pageShows("current"), fates{"password": pageShows("does not accept the console's login")}},
 	{"status", "status --watch=1s -o json", `"leader"`, 0, redraws(`"leader"`), fates{"password": quits(1, wrongPassword)}},

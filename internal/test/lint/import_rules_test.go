@@ -227,7 +227,7 @@ var rules = map[string]rule{
 	"ctl/internal/keyfile": {[]string{"ctl/internal/keyspace", "internal/base/textfile", "github.com/magiconair/properties",
 		"github.com/pelletier/go-toml/v2/...", "go.yaml.in/yaml/v3"},
 		"reads and writes files of keys; it contacts no server"},
-	"ctl/internal/keys": {[]string{"ctl/internal/etcdctl", "ctl/internal/guard", "ctl/internal/keyspace", "internal/base/platform", "internal/base/redial", "internal/cli/...",
+	"ctl/internal/keys": {[]string{"ctl/internal/etcdctl", "ctl/internal/guard", "ctl/internal/keyfile", "ctl/internal/keyspace", "internal/base/platform", "internal/base/redial", "internal/cli/...",
 		"internal/member/capacity", cobra, etcdAPI, etcdClient},
 		"is a client of any etcd server"},
 	"ctl/internal/keyspace": {[]string{"internal/cli", "github.com/aymanbagabas/go-udiff/...", etcdAPI, etcdClient, grpc},

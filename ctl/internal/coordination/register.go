@@ -1,0 +1,230 @@
+package coordination
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/base/logpipe"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+const registerHelp = `Register a service for discovery: set KEY to VALUE with a lease, run COMMAND, and revoke the
+lease after COMMAND has exited, which deletes the key. Without COMMAND, keep the key until Ctrl-C.
+
+If the key is deleted or expires, as after an outage, the key is written again. Unlike
+"holdfast lock", register never stops COMMAND. COMMAND gets the standard streams and signals.
+
+A new instance takes the key over from an older instance. The older instance then neither
+overwrites nor deletes that key, and registers again only if the key disappears. A key that
+has no lease is never replaced. The user needs the permission to read and write KEY.
+
+Exit codes: that of COMMAND. Before COMMAND starts: 1 the registration was refused, 64 invalid
+command line, 69 the cluster is unavailable, 126 or 127 COMMAND can't start.`
+
+// registration is one run of register.
+type registration struct {
+	conn.Flags
+	wrapper
+	key, value  string
+	ttl         cli.TTL
+	startAnyway bool
+	cluster     *cluster
+
+	// While maintain runs, only its goroutine uses these fields.
+	lease    *lease           // nil between the end of a lease and the next grant
+	previous clientv3.LeaseID // has ended, but the cluster may not have deleted its key yet
+	state    string           // the last report
+}
+
+func newRegister() *cobra.Command {
+	r := registration{ttl: 10}
+	cmd := &cobra.Command{
+		Use:   "register KEY VALUE [flags] [-- COMMAND [ARG...]]",
+		Short: "Register a service: keep a leased key while a command runs",
+		Long:  registerHelp,
+		Example: `  holdfast register services/web/web1 10.0.0.1:80 -- ./server
+  holdfast register services/db/db1 10.0.0.2:5432 --ttl 30   # until Ctrl-C`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && args[0] == "" {
+				return errors.New("KEY is empty: pass a key such as services/web/web1")
+			}
+			return checkOperands(cmd, args, 2)
+		},
+		RunE: cli.Run(r.run),
+	}
+	r.Bind(cmd)
+	cmd.Flags().Var(&r.ttl, "ttl", "TTL of the lease, and so the time for which a crashed instance stays listed: 30, 30s or 5m")
+	cmd.Flags().BoolVar(&r.startAnyway, "start-anyway", false, "if the cluster is unavailable at the start, run COMMAND and register later")
+	return cmd
+}
+
+func (r *registration) run(cmd *cobra.Command, args []string) (err error) {
+	r.key = args[0]
+	r.value = args[1]
+	if len(args) > 2 {
+		r.ReserveInput()
+		if err := r.findCommand(args[2:]); err != nil {
+			return err
+		}
+	}
+	r.log = logpipe.New(cmd.ErrOrStderr(), nil)
+	r.cluster, err = newCluster(cmd.Context(), &r.Flags, r.log)
+	if err != nil {
+		return err
+	}
+	defer r.cluster.close()
+	err = r.enter(cmd.Context())
+	if err == nil {
+		err = r.serve(cmd.Context())
+	}
+	if r.lease != nil {
+		if err := r.lease.revoke(r.cluster); err != nil {
+			r.logf("can't revoke the lease, so the key remains until the lease expires: %v", err)
+		}
+	}
+	r.endIfInterrupted(err)
+	return r.ExplainRefusal(err)
+}
+
+var (
+	errTaken    = errors.New("another instance has the key")
+	errUnleased = errors.New("the key exists without a lease, and a registration would delete its value: delete the key, or use another key")
+)
+
+// enter makes the first attempt to register. A failure is final, because the flags may be wrong.
+func (r *registration) enter(ctx context.Context) (err error) {
+	r.lease, err = sendFirst(ctx, r.cluster, grant(r.ttl))
+	r.catchSignals()
+	if err == nil {
+		limited, cancel := context.WithTimeout(ctx, r.Timeout)
+		defer cancel()
+		err = r.NameTimeout(r.claim(limited, true))
+	}
+	unavailable := err != nil && !r.cluster.refused(err) && !errors.Is(err, errUnleased)
+	if err == nil || errors.Is(err, errTaken) || unavailable && r.startAnyway {
+		r.report(err)
+		return nil
+	}
+	return err
+}
+
+// serve maintains the registration until the command has exited, or without a command until a signal arrives.
+func (r *registration) serve(ctx context.Context) error {
+	if r.command != nil && len(r.signals) > 0 {
+		return r.abandon(<-r.signals)
+	}
+	var maintenance sync.WaitGroup
+	defer maintenance.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	maintenance.Go(func() { r.maintain(ctx) })
+	if r.command == nil {
+		<-r.signals
+		return nil
+	}
+	if err := r.startJob(); err != nil {
+		return err
+	}
+	defer r.job.Close()
+	for r.exitedAt.IsZero() || r.relayed {
+		select {
+		case received := <-r.signals:
+			r.forward(received.(syscall.Signal))
+		case code := <-r.job.Exited:
+			r.commandExited(code)
+		}
+	}
+	return cli.ExitSilently(r.code)
+}
+
+// maintain replaces each lease that has ended, until ctx ends.
+func (r *registration) maintain(ctx context.Context) {
+	for ctx.Err() == nil {
+		if r.lease != nil {
+			r.keep(ctx)
+			continue
+		}
+		var err error
+		r.lease, err = send(ctx, r.cluster, grant(r.ttl))
+		if err != nil && ctx.Err() == nil {
+			r.report(err)
+			sleep(ctx, pollEvery)
+		}
+	}
+}
+
+// keep renews the lease, and writes the key whenever the key is missing, until the lease or ctx ends.
+func (r *registration) keep(ctx context.Context) {
+	l := r.lease
+	alive, lose := context.WithCancelCause(ctx)
+	var renewals sync.WaitGroup
+	renewals.Go(func() {
+		r.monitor(alive, "renew the lease", lose, func() error { return l.keepAlive(alive, r.cluster) })
+	})
+	_ = r.cluster.await(alive, keyspace.Scope{Key: r.key}, func() (bool, error) {
+		err := r.claim(alive, false)
+		ended := errors.Is(err, rpctypes.ErrLeaseNotFound) || alive.Err() != nil
+		if !ended {
+			r.report(err)
+		}
+		return ended, nil
+	})
+	lose(nil)
+	renewals.Wait()
+	if ctx.Err() == nil {
+		r.report(errors.New("the lease has expired or was revoked"))
+		l.closeStreams()
+		r.previous = l.id
+		r.lease = nil
+	}
+}
+
+// claim returns nil once the key has this process's lease. Only with takeOver does claim replace another instance's key.
+// The write is a compare-and-swap, so a delayed copy of the request can't overwrite a successor.
+func (r *registration) claim(ctx context.Context, takeOver bool) error {
+	id := r.lease.id
+	for ; ; takeOver = false { // whoever writes the key during a takeover is no predecessor
+		current, err := send(ctx, r.cluster, getFirst(r.key))
+		switch owner := clientv3.LeaseID(current.GetLease()); {
+		case err != nil, owner == id:
+			return err
+		case current == nil:
+		case owner == clientv3.NoLease:
+			return errUnleased
+		case owner != r.previous && !takeOver:
+			return errTaken
+		}
+		resp, err := send(ctx, r.cluster, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
+			unchanged := clientv3.Compare(clientv3.ModRevision(r.key), "=", current.GetModRevision())
+			return client.Txn(ctx).If(unchanged).Then(clientv3.OpPut(r.key, r.value, clientv3.WithLease(id))).Commit()
+		})
+		if err != nil {
+			return err
+		}
+		if resp.Succeeded {
+			r.state = "" // report each write
+			return nil
+		}
+	}
+}
+
+// report logs a change of the state: the reason why the service is not registered, or nil.
+func (r *registration) report(obstacle error) {
+	state := "registered " + keyspace.Text(r.key)
+	if obstacle != nil {
+		state = fmt.Sprintf("%s is not registered, and register will keep trying: %v", keyspace.Text(r.key), r.ExplainRefusal(obstacle))
+	}
+	if state != r.state {
+		r.state = state
+		r.logf("%s", state)
+	}
+}

@@ -1,0 +1,113 @@
+package coordination
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+)
+
+// service exits with the code in its next line of input.
+const service = `echo serving; read code; exit $code`
+
+// registered returns the key k, or nil.
+func (f fixture) registered(c *clientv3.Client) *mvccpb.KeyValue {
+	return must(getFirst("k")(f.t.Context(), c))
+}
+
+func (f fixture) awaitValue(c *clientv3.Client, value string) {
+	f.t.Helper()
+	poll.Until(f.t, "the value "+value, func() bool { return string(f.registered(c).GetValue()) == value })
+}
+
+func TestRegistrationLastsAsLongAsTheCommand(t *testing.T) {
+	f := start(t, 1)
+	c := f.Client()
+	p := f.run("register k v --ttl 1h", service)
+	p.prints("serving")
+	must(c.Revoke(t.Context(), clientv3.LeaseID(f.registered(c).Lease)))
+	f.awaitValue(c, "v")
+	must(c.Delete(t.Context(), "k"))
+	f.awaitValue(c, "v")
+	p.send("7\n")
+	p.exits(7)
+	if kv, leases := f.registered(c), must(c.Leases(t.Context())).Leases; kv != nil || len(leases) > 0 {
+		t.Errorf("after the exit: the key %v and the leases %v", kv, leases)
+	}
+
+	for script, code := range map[string]int{"": 0, service: 143, `trap "exit 3" TERM; echo serving; while sleep 0.1; do :; done`: 3} {
+		p := f.run("register k v --ttl 1h", script)
+		p.prints("registered k")
+		if script != "" {
+			p.prints("serving")
+		}
+		p.signal(syscall.SIGTERM)
+		p.exits(code)
+		if kv := f.registered(c); kv != nil {
+			t.Errorf("%q: %v remains after SIGTERM", script, kv)
+		}
+	}
+}
+
+func TestOldInstanceLeavesItsSuccessorAlone(t *testing.T) {
+	f := start(t, 1)
+	c := f.Client()
+	first := f.run("register k first --ttl 1h", service)
+	first.prints("serving")
+	old := f.run("register k old --ttl 2", service)
+	old.prints("serving")
+	first.prints("another instance has the key")
+	first.send("0\n")
+	first.exits(0)
+	f.awaitValue(c, "old")
+
+	old.signal(syscall.SIGSTOP)
+	f.awaitValue(c, "")
+	next := f.run("register k next --ttl 1h", service)
+	next.prints("serving")
+	written := f.registered(c).ModRevision
+	old.signal(syscall.SIGCONT)
+	old.prints("(?s)has expired.*another instance has the key")
+	if kv := f.registered(c); kv.GetModRevision() != written {
+		t.Fatalf("the successor's key became %v", kv)
+	}
+	next.send("0\n")
+	f.awaitValue(c, "old")
+
+	last := f.run("register k last --ttl 1h", service)
+	last.prints("serving")
+	written = f.registered(c).ModRevision
+	old.send("5\n") // the command has survived the loss of the lease
+	old.exits(5)
+	if kv := f.registered(c); kv.GetModRevision() != written {
+		t.Errorf("after the old instance's exit, the successor's key is %v", kv)
+	}
+}
+
+func TestFirstRegistrationFails(t *testing.T) {
+	f := start(t, 1)
+	c := f.Client()
+	neverStarts := func(args string, code int) {
+		p := f.run(args, service)
+		p.exits(code)
+		if strings.Contains(p.output.String(), "serving") {
+			t.Errorf("%s started the command", args)
+		}
+	}
+	must(c.Put(t.Context(), "k", "permanent"))
+	neverStarts("register k v --start-anyway", cli.ExitNo)
+	f.awaitValue(c, "permanent")
+	must(c.Delete(t.Context(), "k"))
+
+	f.Kill(0)
+	neverStarts("register k v --timeout 300ms", cli.ExitUnavailable)
+	p := f.run("register k v --start-anyway --timeout 2s", service)
+	p.prints("serving")
+	f.Restart(0)
+	f.awaitValue(f.Client(), "v")
+}

@@ -1,0 +1,41 @@
+package keys
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// A command that started would replace the test with false. The end-to-end tests start commands.
+func TestEnvRefusals(t *testing.T) {
+	c := start(t, "twice/db/port", "twice/DB_PORT", "a/x", "b/x", "digit/1st", "space/a b", "path/path", "loader/ld.preload",
+		"mac/DYLD_X", "cluster/etcdctl/endpoints", "application/x")
+	must(c.Put(t.Context(), "nul/x", "a\x00b"))
+	must(c.Put(t.Context(), "large/x", strings.Repeat("x", 1<<20)))
+	for _, name := range strings.Fields("a b c d e f g") {
+		must(c.Put(t.Context(), "huge/"+name, strings.Repeat("x", 1<<20)))
+	}
+	for prefixes, want := range map[string]string{
+		"twice/":                "twice/DB_PORT also has the name DB_PORT",
+		"a/ b/ --override X":    "a/x also has the name X",
+		"digit/":                "1st is not the name",
+		"space/":                "a b is not the name",
+		"path/ --override HOME": "--override PATH",
+		"loader/":               "--override LD_PRELOAD",
+		"mac/":                  "--override DYLD_X",
+		"cluster/":              "--override ETCDCTL_ENDPOINTS",
+		"nul/":                  "binary data",
+		"huge/":                 "exceed 6 MiB",
+	} {
+		holdfast.Expect(t, "env "+prefixes+" -- false", cli.ExitData, want)
+	}
+	holdfast.Expect(t, "env a/ app -- false", cli.ExitNo, "the prefix app/ has no keys")
+	holdfast.Expect(t, "env / -- false", cli.ExitUsage, "names nothing")
+	holdfast.Expect(t, "env a/ false", cli.ExitUsage, "no command follows")
+	holdfast.Expect(t, "env a/ -- /no/such/program", cli.ExitNoCommand)
+	if os.Getpagesize() == 4096 { // the limit for one variable is 32 pages
+		holdfast.Expect(t, "env large/ -- false", cli.ExitNotExecutable, "large/x")
+	}
+}
