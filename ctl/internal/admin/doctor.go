@@ -31,7 +31,8 @@ next step. The command also shows how much each member writes to its disk per da
 Run the command on the member's machine as the member's user, whether or not the member is
 running. It reads the settings from --config-file, ETCD_* variables and the flags after "--",
 and connects with the member's certificates unless --endpoints is given. To measure fsync
-latency, it writes a small temporary file in the WAL directory.
+latency, it writes a small temporary file in the WAL directory. Without any member settings
+and without ./default.etcd, as on a workstation, the command examines only the cluster.
 
 At a terminal, or with --links, standard error gets the round trip and the resets of each link
 between members. It also gets notices about a distant leader, a link that keeps resetting,
@@ -77,7 +78,7 @@ func newDoctor() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		d := &doctor{flags: &f.ClientFlags, config: set.Config, out: out, notes: cmd.ErrOrStderr()}
+		d := &doctor{flags: &f.ClientFlags, config: set.Config, defaults: hasDefaults(set), out: out, notes: cmd.ErrOrStderr()}
 		if !*links {
 			d.notes = notesWriter(out, d.notes)
 		}
@@ -118,10 +119,11 @@ func (f *memberFlags) settings(cmd *cobra.Command, args []string) (*options.Set,
 
 // doctor makes the checks and prints their findings, as text without waiting for the last check.
 type doctor struct {
-	flags  *conn.ClientFlags
-	config server.Config
-	out    *cli.Printer
-	notes  io.Writer // see notes.go
+	flags    *conn.ClientFlags
+	config   server.Config
+	defaults bool // no flag, variable or file has changed config
+	out      *cli.Printer
+	notes    io.Writer // see notes.go
 	// showLinks adds the links' measurements to the notes. A script's healthy cluster has no notes unless the script asks.
 	showLinks bool
 	found     []finding
@@ -134,9 +136,7 @@ type doctor struct {
 }
 
 func (d *doctor) examine(ctx context.Context) {
-	d.checkSettings()
-	d.checkDisk()
-	d.checkDiskSize()
+	d.checkMachine()
 	later := d.withhold(func() { // checkMemory needs the member's metrics
 		d.checkCertificates()
 		d.checkCluster(ctx)

@@ -36,6 +36,9 @@ func (d *doctor) ownGauge(line *lazy.Pattern) int64 {
 
 // checkMemory compares the memory limit with what the quota needs.
 func (d *doctor) checkMemory() {
+	if d.isWorkstation() && d.ownGauge(memoryLimitLine) == 0 {
+		return
+	}
 	limit, err := capacity.LimitFor(d.config.MemoryLimitBytes)
 	quota := cmp.Or(d.config.QuotaBytes, server.DefaultQuotaBytes)
 	level := levelWarning

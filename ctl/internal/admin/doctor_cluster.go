@@ -69,7 +69,9 @@ func (d *doctor) checkCluster(ctx context.Context) {
 		d.surveyCluster(ctx, config)
 	}
 	rows := d.rows
-	d.checkPeerPorts(ctx, rows)
+	if !d.isWorkstation() { // a firewall may admit only the members
+		d.checkPeerPorts(ctx, rows)
+	}
 	for _, p := range problemsOf(rows) {
 		level := levelProblem
 		if p.State == "unlisted" {

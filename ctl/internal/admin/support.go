@@ -60,7 +60,7 @@ func newSupport() *cobra.Command {
 			file = "holdfast-support-" + time.Now().UTC().Format("20060102T150405Z") + ".tar.gz"
 		}
 		findings := &bytes.Buffer{}
-		d := &doctor{flags: &f.ClientFlags, config: set.Config, out: &cli.Printer{W: findings}, notes: findings, showLinks: true}
+		d := &doctor{flags: &f.ClientFlags, config: set.Config, defaults: hasDefaults(set), out: &cli.Printer{W: findings}, notes: findings, showLinks: true}
 		d.examine(cmd.Context())
 		names, err := packSupport(file, d, set, findings.Bytes(), append(logFiles(set.Config.LogOutputs), logs...), cmd.InOrStdin())
 		if err != nil {
