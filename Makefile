@@ -74,13 +74,8 @@ build-optimized: ## build bin/holdfast with profile-guided optimization, as make
 	@mkdir -p $(BIN)
 	$(GO) build -pgo=$(PROFILE) -o $(BIN)/holdfast ./cmd/holdfast
 
-# The loop copies the member's log, and adds the next command once the member is ready. The loop ignores Ctrl-C, so
-# that the log of the shutdown appears too.
 run: build ## start one member on 127.0.0.1:2379, with data in default.etcd
-	@set -o pipefail; $(BIN)/holdfast 2>&1 | { trap '' INT; while IFS= read -r line; do printf '%s\n' "$$line"; \
-	  case $$line in *'ready to serve client requests'*) \
-	    printf '\nHoldfast runs until Ctrl-C. In another terminal, type:\n  %s put greeting hello\n' '$(BIN)/holdfast';; \
-	  esac; done; } >&2
+	@$(BIN)/holdfast
 
 local: build ## start three members on this machine and print their addresses
 	$(BIN)/holdfast local --nodes 3 $(LOCAL_ARGS)

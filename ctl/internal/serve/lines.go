@@ -17,6 +17,53 @@ type lineWriter struct {
 	w     io.Writer
 	color bool
 	raw   bool
+
+	holding bool // the processes' lines wait in held until release
+	held    []heldLine
+}
+
+type heldLine struct{ record, shown string }
+
+// heldLinesMax bounds the lines that wait. A normal start has some tens.
+const heldLinesMax = 1000
+
+// writeRecord prints a process's line in the form shown, or holds the line.
+func (l *lineWriter) writeRecord(record []byte, shown string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.held = append(l.held, heldLine{string(record), shown})
+	if !l.holding || len(l.held) > heldLinesMax {
+		l.releaseLocked(everyLine)
+	}
+}
+
+// release prints the held lines that keep selects, discards the others, and holds no further line.
+func (l *lineWriter) release(keep func(record string) bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.releaseLocked(keep)
+}
+
+func (l *lineWriter) releaseLocked(keep func(record string) bool) {
+	for _, line := range l.held {
+		if keep(line.record) {
+			_, _ = io.WriteString(l.w, line.shown) // members go on when the screen is closed
+		}
+	}
+	l.holding = false
+	l.held = nil
+}
+
+func everyLine(string) bool { return true }
+
+// isWarning selects the records that still matter after a successful start. The first member to start always finds
+// its peers unreachable. A line in another format is kept.
+func isWarning(record string) bool {
+	var fields struct{ Level, Msg string }
+	if json.Unmarshal([]byte(record), &fields) != nil {
+		return true
+	}
+	return fields.Level != "info" && fields.Msg != "peer is unreachable"
 }
 
 func (l *lineWriter) write(text string) {
@@ -54,7 +101,7 @@ func (p *prefixWriter) Write(b []byte) (int, error) {
 		if !p.lines.raw {
 			text = plainLine(line)
 		}
-		p.lines.write(p.prefix + text + "\n")
+		p.lines.writeRecord(line, p.prefix+text+"\n")
 		p.rest = append(p.rest[:0], rest...)
 	}
 }

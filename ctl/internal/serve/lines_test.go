@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -30,5 +31,30 @@ func TestPrefixedLines(t *testing.T) {
 	}
 	if cli.WantColor(&out) || cli.WantColor(os.Stdin) && os.Getenv("NO_COLOR") != "" {
 		t.Error("color without a terminal")
+	}
+}
+
+func TestHeldLines(t *testing.T) {
+	const records = `{"level":"info","msg":"starting"}
+{"level":"warn","msg":"peer is unreachable"}
+{"level":"warn","msg":"slow disk"}
+no record
+`
+	for want, keep := range map[string]func(string) bool{
+		"n1 │ warn  slow disk\nn1 │ no record\n":                                                      isWarning,
+		"n1 │ info  starting\nn1 │ warn  peer is unreachable\nn1 │ warn  slow disk\nn1 │ no record\n": everyLine,
+	} {
+		var out strings.Builder
+		lines := &lineWriter{w: &out, holding: true}
+		member := lines.prefixed(0, "n1")
+		_, _ = member.Write([]byte(records))
+		if out.Len() > 0 {
+			t.Errorf("printed before the release:\n%s", &out)
+		}
+		lines.release(keep)
+		_, _ = member.Write([]byte(`{"level":"info","msg":"later"}` + "\n"))
+		if want += "n1 │ info  later\n"; out.String() != want {
+			t.Errorf("got\n%swant\n%s", &out, want)
+		}
 	}
 }

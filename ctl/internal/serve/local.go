@@ -2,16 +2,13 @@ package serve
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,14 +16,16 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
-	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 const localHelp = `Start a cluster on this machine, with one process per member, and print the merged
-logs. Ctrl-C stops the cluster. To see how the cluster handles a crash, kill a member
-by the process ID printed at startup; the other members keep running.
+logs. Ctrl-C stops the cluster. At a terminal, a successful start prints only its warnings
+and a summary, unless you pass --raw-logs or a member flag that sets the log level.
+
+To see how the cluster handles a crash, kill a member by the process ID in the summary;
+the other members keep running. To start all exited members again, send SIGUSR1 to this
+command's process. Windows has no such signal.
 
 The first member, n1, serves clients on --port and peers on the next port. Each
 further member's ports are 10 higher.`
@@ -65,12 +64,6 @@ func newLocal() *cobra.Command {
 	return cmd
 }
 
-// child is one member's process.
-type child struct {
-	name string
-	*proc.Process
-}
-
 func (o *localOptions) run(ctx context.Context, out io.Writer) error {
 	if err := o.checkPorts(); err != nil {
 		return err
@@ -87,14 +80,13 @@ func (o *localOptions) run(ctx context.Context, out io.Writer) error {
 	}
 	pipe := logpipe.New(out, nil) // a terminal that is stopped must not stop the members
 	defer pipe.Flush()
-	lines := &lineWriter{w: pipe, color: cli.WantColor(out), raw: o.raw}
-	children, err := o.start(lines)
-	defer stopChildren(children, childStopTimeout)
-	if err != nil {
-		return err
-	}
-	go o.greet(ctx, lines, children)
-	return waitChildren(ctx, lines, children)
+	lines := &lineWriter{w: pipe, color: cli.WantColor(out), raw: o.raw, holding: isTerminal(out) && !o.asksForLogs()}
+	cluster := localCluster{localOptions: o, lines: lines, terminal: isTerminal(out), exits: make(chan int, o.nodes)}
+	return cluster.run(ctx)
+}
+
+func (o *localOptions) asksForLogs() bool {
+	return o.raw || slices.ContainsFunc(o.extra, func(arg string) bool { return strings.Contains(arg, "-log-level") })
 }
 
 // checkPorts returns an error if another process has a port of a member: its cluster
@@ -112,31 +104,18 @@ func (o *localOptions) checkPorts() error {
 	return nil
 }
 
-func (o *localOptions) start(lines *lineWriter) (children []*child, err error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	for i := range o.nodes {
-		name := o.name(i)
-		cmd := exec.Command(self, o.args(i)...)
-		cmd.SysProcAttr = platform.ChildAttributes(syscall.SIGTERM) // this process stops the members in order
-		cmd.Stdout, cmd.Stderr = lines.prefixed(i, name), lines.prefixed(i, name)
-		cmd.WaitDelay = time.Second
-		if err := cmd.Start(); err != nil {
-			return children, err
-		}
-		children = append(children, &child{name, proc.Watch(cmd)})
-	}
-	return children, nil
-}
-
 func (o *localOptions) name(i int) string   { return fmt.Sprintf("n%d", i+1) }
 func (o *localOptions) client(i int) string { return fmt.Sprintf("http://127.0.0.1:%d", o.port+10*i) }
 func (o *localOptions) peerURL(i int) string {
 	return fmt.Sprintf("http://127.0.0.1:%d", o.port+10*i+1)
 }
-func (o *localOptions) clientHost(i int) string { return strings.TrimPrefix(o.client(i), "http://") }
+
+func (o *localOptions) endpoints() (hosts []string) {
+	for i := range o.nodes {
+		hosts = append(hosts, strings.TrimPrefix(o.client(i), "http://"))
+	}
+	return hosts
+}
 
 func (o *localOptions) args(i int) []string {
 	var initial []string
@@ -152,23 +131,22 @@ func (o *localOptions) args(i int) []string {
 	return append(args, o.extra...)
 }
 
-// greet prints how to use the cluster as soon as it is ready.
-func (o *localOptions) greet(ctx context.Context, lines *lineWriter, children []*child) {
-	var endpoints []string
-	for i := range o.nodes {
-		endpoints = append(endpoints, o.clientHost(i))
-	}
-	if !o.ready(ctx, endpoints) {
-		return
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "\nThe cluster is ready. Data: %s\n", o.dataDir)
-	for i, c := range children {
-		fmt.Fprintf(&b, "  %s  %s  pid %d\n", c.name, o.client(i), c.Cmd.Process.Pid)
-	}
-	list := strings.Join(endpoints, ",")
-	fmt.Fprintf(&b, "Try:\n  holdfast put greeting hello --endpoints %s\n  holdfast status --endpoints %[1]s\n  holdfast console --endpoints %[1]s\nCtrl-C stops the cluster.\n\n", list)
-	lines.write(b.String())
+// lastRecordsDelay lets a member's last records of the start arrive, which follow its first response.
+const lastRecordsDelay = 100 * time.Millisecond
+
+// whenReady returns a channel that gets one value once all members serve clients.
+func (c *localCluster) whenReady(ctx context.Context) <-chan struct{} {
+	ready := make(chan struct{}, 1)
+	go func() {
+		if !c.ready(ctx, c.endpoints()) {
+			return
+		}
+		if c.terminal {
+			time.Sleep(lastRecordsDelay)
+		}
+		ready <- struct{}{}
+	}()
+	return ready
 }
 
 func (o *localOptions) ready(ctx context.Context, endpoints []string) bool {
@@ -189,46 +167,4 @@ func (o *localOptions) ready(ctx context.Context, endpoints []string) bool {
 		}
 	}
 	return true
-}
-
-// waitChildren returns after a signal, or when all members have ended.
-func waitChildren(ctx context.Context, lines *lineWriter, children []*child) error {
-	var left sync.WaitGroup
-	for _, c := range children {
-		left.Go(func() {
-			if err := c.Wait(); ctx.Err() == nil {
-				lines.write(fmt.Sprintf("%s exited (%v); the other members keep running\n", c.name, endOf(err)))
-			}
-		})
-	}
-	gone := make(chan struct{})
-	go func() { left.Wait(); close(gone) }()
-	select {
-	case <-ctx.Done():
-		lines.write("stopping all members\n")
-		return nil
-	case <-gone:
-		return errors.New("all members have exited")
-	}
-}
-
-func endOf(err error) string {
-	if err == nil {
-		return "exit status 0"
-	}
-	return err.Error()
-}
-
-// childStopTimeout is how long a member may take to stop before it is killed.
-const childStopTimeout = 15 * time.Second
-
-// stopChildren asks all members to exit, and kills those that are still running after the grace period.
-func stopChildren(children []*child, grace time.Duration) {
-	for _, c := range children {
-		_ = platform.Terminate(c.Cmd.Process) // it may have ended already
-	}
-	deadline := time.Now().Add(grace)
-	for _, c := range children {
-		c.WaitOrKill(deadline)
-	}
 }

@@ -32,11 +32,10 @@ func TestLocalNamesTakenPort(t *testing.T) {
 
 func TestLocalPrintsConsoleCommand(t *testing.T) {
 	address := servertest.Start(t, 1).Addr(0)
-	o := localOptions{nodes: 1, port: int(netip.MustParseAddrPort(address).Port())}
-	var out strings.Builder
-	o.greet(t.Context(), &lineWriter{w: &out}, nil)
-	if want := "\n  holdfast console --endpoints " + address + "\n"; !strings.Contains(out.String(), want) {
-		t.Errorf("the greeting lacks %q:\n%s", want, out.String())
+	c := localCluster{localOptions: &localOptions{nodes: 1, port: int(netip.MustParseAddrPort(address).Port())}}
+	<-c.whenReady(t.Context())
+	if want := "\n  holdfast console --endpoints " + address + "\n"; !strings.Contains(c.summary(), want) {
+		t.Errorf("the summary lacks %q:\n%s", want, c.summary())
 	}
 }
 

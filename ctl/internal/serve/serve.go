@@ -112,7 +112,7 @@ func serve(set *options.Set) error {
 			return err
 		}
 		setDefaultLog(s.Logger())
-		err = waitForEnd(s, signals, status)
+		err = waitForEnd(s, cfg, signals, status)
 		status.end()
 		switch {
 		case err == nil && s.Removed() && codeIfRemoved != 0:
@@ -178,13 +178,14 @@ func uncreatedDirectory(err error, dir string) string {
 }
 
 // waitForEnd returns when a member has stopped: after a signal, or by itself.
-func waitForEnd(s *server.Server, signals <-chan os.Signal, status *startStatus) error {
+func waitForEnd(s *server.Server, cfg server.Config, signals <-chan os.Signal, status *startStatus) error {
 	ready := s.Ready()
 	for {
 		select {
 		case <-ready:
 			status.end()
 			go notifyReady(s.Logger()) // a full socket must not keep the member from stopping
+			go greet(s, cfg)           // nor must a stopped terminal
 			ready = nil
 		case got := <-signals:
 			s.Logger().Info("stopping", "signal", got.String())

@@ -39,6 +39,7 @@ func TestTutorialWithLocalCluster(t *testing.T) {
 		"/tmp/", s.folder+"/",
 		"holdfast console", "holdfast console --listen "+proc.UnusedAddress(t),
 		"127.0.0.1:2379", address(0), "127.0.0.1:2389", address(1), "127.0.0.1:2399", address(2),
+		"LOCAL_PID", "$(jobs -p %1)",
 		"PID", `$(awk '$1 == "n2" && $3 == "pid" { print $4 }' local.log)`,
 	).Replace
 	page, _ := tutorial(t)
@@ -49,6 +50,9 @@ func TestTutorialWithLocalCluster(t *testing.T) {
 		}
 		if strings.HasPrefix(st.commands, "kill -9 PID") { // the page shows n2 as the leader
 			s.paste("until holdfast status | grep -q ' n2 .* leader '; do holdfast move-leader n2 || sleep 1; done")
+		}
+		if strings.HasPrefix(st.commands, "kill -USR1") { // the reader copies the command from the report of the exit
+			s.paste("until grep -q '^n2 exited' local.log; do sleep 0.2; done")
 		}
 		s.follow(st)
 	}

@@ -12,7 +12,7 @@ import (
 
 // TestMakeRun runs the target with a compiler that only copies a script, which stands for the member.
 func TestMakeRun(t *testing.T) {
-	const warning, next = "takes minutes", "/holdfast put greeting hello\n"
+	const warning = "takes minutes"
 	dir := t.TempDir()
 	run := func(member string) (string, error) {
 		for name, script := range map[string]string{"go": `cp "$(dirname "$0")/member" "$3"`, "member": member} {
@@ -26,11 +26,11 @@ func TestMakeRun(t *testing.T) {
 		return string(out), err
 	}
 	out, err := run("echo ready to serve client requests >&2")
-	if err != nil || !strings.Contains(out, warning) || !strings.Contains(out, "ready to serve") || !strings.HasSuffix(out, next) {
-		t.Errorf("the first run must warn, and end with the next command; got %v:\n%s", err, out)
+	if err != nil || !strings.Contains(out, warning) || !strings.HasSuffix(out, "ready to serve client requests\n") {
+		t.Errorf("the first run must warn, and end with the member's own output; got %v:\n%s", err, out)
 	}
 	out, err = run("echo address already in use >&2; exit 78")
-	if err == nil || strings.Contains(out, warning) || !strings.Contains(out, "already in use") || strings.Contains(out, next) {
+	if err == nil || strings.Contains(out, warning) || !strings.Contains(out, "already in use") {
 		t.Errorf("a later run that fails must show only its error; got %v:\n%s", err, out)
 	}
 }

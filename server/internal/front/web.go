@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/gateway"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
@@ -20,6 +21,7 @@ func (f *Front) webHandler(svc *api.Service, guard *api.Guard) http.Handler {
 	mux := http.NewServeMux()
 	f.handleProbes(mux)
 	mux.HandleFunc("/version", etcdhttp.Version)
+	mux.HandleFunc("/{$}", f.serveRoot)
 	f.handleDebug(mux)
 	if f.set.EnableGateway {
 		f.webSockets.gateway, f.webSockets.origins = f.newGateway(svc, guard), allowedOrigins(f.set.CORS)
@@ -27,6 +29,24 @@ func (f *Front) webHandler(svc *api.Service, guard *api.Guard) http.Handler {
 		mux.Handle("/v3/", &f.webSockets)
 	}
 	return newAccessFilter(f.set, mux)
+}
+
+// serveRoot responds with 404, as etcd does. Only a browser gets another text than etcd's.
+func (f *Front) serveRoot(w http.ResponseWriter, r *http.Request) {
+	if !strings.Contains(r.Header.Get("Accept"), "text/html") {
+		http.NotFound(w, r)
+		return
+	}
+	address, certificates := "http://"+r.Host, ""
+	if r.TLS != nil {
+		address, certificates = "https://"+r.Host, ", with your --cacert, --cert and --key"
+	}
+	if len(f.set.ListenHTTP) > 0 { // this address serves no gRPC
+		address = f.set.AdvertiseClient[0].String()
+	}
+	http.Error(w, "404 page not found\n\nThis is a member of a Holdfast cluster, which has no web page.\n"+
+		"To see the keys and members in a browser, run this command"+certificates+":\n\n"+
+		"  holdfast console --endpoints "+reason.ShellWord(address), http.StatusNotFound)
 }
 
 // newGateway connects grpc-gateway with the service inside this process. It uses

@@ -163,8 +163,21 @@ func (o *Output) Open() (log *slog.Logger, close func() error, err error) {
 		}
 		writers = append(writers, w)
 	}
-	log = o.newLogger(io.MultiWriter(writers...), o.level)
+	log = slog.New(bufferedHandler{o.newLogger(io.MultiWriter(writers...), o.level).Handler(), pipes})
 	return log, close, nil
+}
+
+// bufferedHandler is the handler of a logger from Open.
+type bufferedHandler struct {
+	slog.Handler
+	pipes []*logpipe.Writer
+}
+
+// Flush waits briefly until the outputs have all records, so that a program's own text follows those records.
+func (h bufferedHandler) Flush() {
+	for _, p := range h.pipes {
+		p.Flush()
+	}
 }
 
 func (o *Output) newLogger(w io.Writer, level slog.Level) *slog.Logger {
