@@ -3,7 +3,7 @@
 //
 //	serve         serve, local, config, gateway, grpc-proxy, version
 //	keys          put, get, ls, del, edit, txn, watch, env, compaction
-//	kv            kv history, diff, rollback, export, import
+//	kv            kv history, diff, rollback, export, import, cp, mv
 //	console       console
 //	coordination  lock, elect, register, lease
 //	admin         status, health, member, move-leader, alarm, doctor, support, cert
@@ -78,7 +78,6 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 		SilenceErrors: true,
 	}
 	root.SetVersionTemplate(serve.VersionText())
-	root.CompletionOptions.HiddenDefaultCmd = true
 	cmdline.Assemble(root,
 		cmdline.Group("Server", serve.Commands()...),
 		cmdline.Group("Keys", append(keys.Commands(), kv.NewCommand(), console.NewCommand())...),

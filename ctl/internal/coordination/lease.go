@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -39,7 +40,7 @@ when the lease expires or is revoked. Lease IDs are hexadecimal, as in etcdctl.`
 		keepAlive,
 		timeToLive,
 		f.command("revoke ID", "End a lease, and delete its keys", f.id.Set, f.connected(f.revoke)),
-		f.command("list", "Print the IDs of all leases", nil, f.list),
+		f.command("list", "Print the IDs of all leases; at a terminal, also their TTLs and key counts", nil, f.list),
 	)
 	return cmd
 }
@@ -156,6 +157,9 @@ func (f *leaseFlags) printLeases(ctx context.Context, c *clientv3.Client) error 
 	if err != nil {
 		return err
 	}
+	if !f.out.JSON && guard.IsTerminal(f.out.W) {
+		return f.describeLeases(ctx, c, resp.Leases)
+	}
 	for _, l := range resp.Leases {
 		row := leaseRow{ID: cli.LeaseID(l.ID)}
 		if err := f.out.Print(row, "%v\n", row.ID); err != nil {
@@ -163,4 +167,41 @@ func (f *leaseFlags) printLeases(ctx context.Context, c *clientv3.Client) error 
 		}
 	}
 	return nil
+}
+
+// describeLeases needs a request for each lease. After the first failure, such as the end of ctx in a long list, the
+// remaining leases have only their IDs, so the command succeeds whenever it would succeed in a pipe.
+func (f *leaseFlags) describeLeases(ctx context.Context, c clientv3.Lease, leases []clientv3.LeaseStatus) error {
+	var failure error
+	for _, l := range leases {
+		details := ""
+		if failure == nil {
+			details, failure = describeLease(ctx, c, l.ID)
+		}
+		if _, err := fmt.Fprintf(f.out.W, "%v%s\n", cli.LeaseID(l.ID), details); err != nil {
+			return err
+		}
+	}
+	if failure != nil {
+		fmt.Fprintf(f.log, "Note: the last leases have no details (%v): raise --timeout, or run \"holdfast lease timetolive ID\"\n", failure)
+	}
+	return nil
+}
+
+// describeLease returns the text after a lease's ID.
+func describeLease(ctx context.Context, c clientv3.Lease, id clientv3.LeaseID) (string, error) {
+	keys := "keys that this user can't read"
+	resp, err := c.TimeToLive(ctx, id, clientv3.WithAttachedKeys())
+	if err == nil {
+		keys = cli.Plural(len(resp.Keys), "key")
+	} else if errors.Is(err, rpctypes.ErrPermissionDenied) {
+		resp, err = c.TimeToLive(ctx, id)
+	}
+	switch {
+	case err != nil:
+		return "", err
+	case resp.TTL < 0:
+		return "  has just ended", nil
+	}
+	return fmt.Sprintf("  %ds of %ds left, %s", resp.TTL, resp.GrantedTTL, keys), nil
 }

@@ -3,10 +3,14 @@ package keys
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -29,7 +33,8 @@ func newGet() *cobra.Command {
 		Use:   "get KEY",
 		Short: "Print the value of a key, or of all keys with a prefix",
 		Long: `Print the value of a key, or of all keys with a prefix. A newline is added after each value,
-unless you pass --raw.` + binaryHelp,
+unless you pass --raw. As in etcdctl, "get A B" prints the range of keys from A up to, but
+not including, B.` + binaryHelp,
 		Example: `  holdfast get greeting
   holdfast get config/pool --raw > pool.conf
   holdfast get --prefix /services/ -o json
@@ -88,7 +93,18 @@ func (f *getFlags) run(cmd *cobra.Command, args []string) error {
 		}
 		return printKVs(out, resp, several, f.keys)
 	})
+	if len(args) == 2 && args[1] != "" && (err == nil || errors.Is(err, errNotFound)) {
+		noteRange(cmd.ErrOrStderr(), args[0], args[1])
+	}
 	return explainWildcard(err, args[0], "get --prefix %s")
+}
+
+// noteRange explains a second argument at a terminal. A script means the range.
+func noteRange(stderr io.Writer, first, end string) {
+	if guard.IsTerminal(stderr) {
+		fmt.Fprintf(stderr, "Note: two arguments are a range: the keys from %s up to, but not including, %s. To read two keys, run get for each key.\n",
+			keyspace.Text(first), keyspace.Text(end))
+	}
 }
 
 func printKVs(out *cli.Printer, resp *clientv3.GetResponse, names, keysOnly bool) error {

@@ -8,12 +8,14 @@ import (
 	"io"
 	"math"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -119,7 +121,11 @@ func (f *putFlags) run(cmd *cobra.Command, args []string) error {
 		} else if f.ttl != 0 {
 			write = f.putWithNewLease
 		}
-		switch revision, err := write(ctx, c, args[0], value); {
+		revision, err := write(ctx, c, args[0], value)
+		if err == nil && len(args) == 2 {
+			defer f.noteFile(cmd, args[0], args[1], revision)
+		}
+		switch {
 		case errors.Is(err, rpctypes.ErrLeaseNotFound):
 			return fmt.Errorf(`lease %v has expired or was revoked: create a lease with "holdfast lease grant", or pass --ttl`, f.lease)
 		case keyspace.ExceedsLimit(err):
@@ -133,6 +139,33 @@ func (f *putFlags) run(cmd *cobra.Command, args []string) error {
 			return out.Print(map[string]int64{"revision": revision}, "OK revision %d\n", revision)
 		}
 	})
+}
+
+// noteFile tells a person that an argument such as @FILE, for which Consul and curl read the file, was stored as text.
+// revision is that of the write.
+func (f *putFlags) noteFile(cmd *cobra.Command, key, argument string, revision int64) {
+	file, found := strings.CutPrefix(argument, "@")
+	if !found || !guard.IsTerminal(cmd.ErrOrStderr()) {
+		return
+	}
+	if info, err := os.Stat(file); err != nil || info.IsDir() {
+		return
+	}
+	var flags []string
+	if f.lease != 0 && f.ttl == 0 {
+		flags = append(flags, "--lease", f.lease.String())
+	}
+	if f.ttl != 0 {
+		flags = append(flags, "--ttl", f.ttl.String())
+	}
+	if f.ifHeld != "" {
+		flags = append(flags, "--if-held", f.ifHeld)
+	}
+	if f.compareRevision {
+		flags = append(flags, "--if-revision", strconv.FormatInt(revision, 10))
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "Note: the value is the text %s. To store the content of the file, run:\n  %s < %s\n",
+		keyspace.Text(argument), guard.CommandLine(cmd, &f.Flags, "put", []string{key}, flags), guard.ShellWord(file))
 }
 
 // putWithNewLease sets f.lease to a new lease, and writes the key.

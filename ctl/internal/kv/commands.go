@@ -1,5 +1,5 @@
-// Package kv implements "holdfast kv": history, diff, rollback, export and import. The logic is in the packages
-// keyspace and keyfile; this package has the flags and the output.
+// Package kv implements "holdfast kv": history, diff, rollback, export, import, cp and mv. The logic is in the
+// packages keyspace and keyfile; this package has the flags and the output.
 package kv
 
 import (
@@ -18,14 +18,15 @@ import (
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kv <subcommand>",
-		Short: "Show keys' history; compare, roll back, export and import keys",
-		Long: `Show the history of keys, and compare, roll back, export and import them. These commands
-use only etcd's API, so they also work against etcd, with the permissions of their user.`,
+		Short: "Show keys' history; compare, roll back, export, import, copy and rename keys",
+		Long: `Show the history of keys, and compare, roll back, export, import, copy and rename them.
+These commands use only etcd's API, so they also work against etcd, with the permissions
+of their user.`,
 		Example: `  holdfast kv history /app/db/host
   holdfast kv rollback /app/ --prefix --to 41 --max-deletes 5
   holdfast kv export /app/ -o yaml > app.yaml`,
 	}
-	cmd.AddCommand(newHistory(), newDiff(), newRollback(), newExport(), newImport())
+	cmd.AddCommand(newHistory(), newDiff(), newRollback(), newExport(), newImport(), newCopy(), newMove())
 	return cmd
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -55,13 +56,30 @@ needed only to compare with the latest revision.` + patternHelp,
 	return cmd
 }
 
+const missingFrom = "--from needs a revision of 1 or more: holdfast kv history KEY lists revisions"
+
+// adviceForTwo returns the command lines that compare a with b, instead of two revisions.
+func (d *diff) adviceForTwo(cmd *cobra.Command, a, b string) string {
+	command := func(name, operand string, flags ...string) string {
+		return guard.CommandLine(cmd, &d.Flags, name, []string{operand}, flags)
+	}
+	preview := []string{"--dry-run", "--prune", "--leased", "--strip-prefix", b, "--prefix", a}
+	if guard.IsRoot(a) {
+		preview = append(preview, "--all")
+	}
+	return fmt.Sprintf("To compare the values of two keys:\n  diff <(%s) <(%s)\nTo compare the keys under two prefixes, preview an import, which writes nothing:\n  %s | %s",
+		command("get", a, "--raw"), command("get", b, "--raw"), command("kv export", b, "--leased"), command("kv import", "-", preview...))
+}
+
 func (d *diff) run(cmd *cobra.Command, args []string) (err error) {
 	d.out, err = cli.NewPrinter(cmd.OutOrStdout(), d.Output)
 	switch {
 	case err != nil:
 		return err
+	case len(args) == 2 && !cmd.Flags().Changed("from") && d.from.Time == 0:
+		return usage("%s\n%s", missingFrom, d.adviceForTwo(cmd, args[0], args[1]))
 	case d.from.Revision < 1 && d.from.Time == 0:
-		return usage("--from needs a revision of 1 or more: holdfast kv history KEY lists revisions")
+		return usage(missingFrom)
 	case d.to.Revision < 0:
 		return usage("--to must not be negative")
 	}

@@ -34,6 +34,7 @@ const (
 	lockAdvice     = `use "holdfast lock NAME -- COMMAND", which releases the lock when COMMAND ends`
 	consoleAdvice  = `use "holdfast console", which shows the keys and members in a browser`
 	rangeAdvice    = "use --prefix, or etcdctl for any other range"
+	countAdvice    = `use "holdfast get --prefix PREFIX --count-only -w fields", whose last line has the number of keys`
 	previousAdvice = `use "holdfast kv history KEY" for previous values`
 )
 
@@ -53,6 +54,9 @@ var commandGuesses = []guess{
 	{"", "setex expire", expiryAdvice},
 	{"", "ttl", `use "holdfast lease timetolive ID", with the lease_id from "holdfast get KEY -o json"`},
 	{"", "exists", `use "holdfast get KEY", which has exit code 1 if the key doesn't exist`},
+	{"", "count wc", countAdvice},
+	{"kv", "count", countAdvice},
+	{"kv", "move", `use "holdfast kv mv OLD NEW"`},
 	{"", "mget", `use "holdfast get --prefix PREFIX"`},
 	{"", "mset", `use "holdfast kv import FILE"`},
 	{"", "mkdir", `a directory is only a prefix of keys, so use "holdfast put DIRECTORY/KEY VALUE"`},
@@ -109,6 +113,8 @@ var flagGuesses = []guess{
 	{"put", "acquire release", lockAdvice},
 	{"put", "file f", `use "holdfast put KEY < FILE"`},
 	{"get", "keys", "use --prefix --keys-only"},
+	{"get", "count", countAdvice},
+	{"ls", "count count-only", countAdvice},
 	{"get", "detailed", "use -o json, which has the revisions and the lease"},
 	{"get", "all", `use "holdfast get --prefix ''"`},
 	{"get", "watch follow f", `use "holdfast watch KEY"`},

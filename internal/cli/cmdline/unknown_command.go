@@ -12,7 +12,9 @@ import (
 )
 
 // synonyms maps the names that other tools use to the commands for keys.
-var synonyms = map[string]string{"delete": "del", "rm": "del", "remove": "del", "set": "put", "cat": "get", "list": "ls"}
+var synonyms = map[string]string{
+	"delete": "del", "rm": "del", "remove": "del", "set": "put", "cat": "get", "list": "ls", "copy": "cp", "rename": "mv", "renamenx": "mv",
+}
 
 // laboratory lists the commands that holdfast has and holdfastd lacks.
 var laboratory = []string{"sim", "explore", "lab", "crashtest", "torture", "history", "bench"}

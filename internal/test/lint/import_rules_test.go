@@ -214,7 +214,7 @@ var rules = map[string]rule{
 	"ctl/internal/console": {[]string{"ctl/internal/admin", "ctl/internal/diagnose", "ctl/internal/keyfile", "ctl/internal/keyspace", "internal/base/platform", "internal/base/redial", "internal/cli/...",
 		"internal/member/diagnosis", "internal/web/look", "github.com/aymanbagabas/go-udiff/...", "go.yaml.in/yaml/v3", cobra, etcdAPI, etcdClient, grpc, jwt, protobuf},
 		"is a client of any etcd server, and uses admin and diagnose only for the diagnosis"},
-	"ctl/internal/coordination": {[]string{"ctl/internal/keyspace", "internal/base/logpipe", "internal/base/platform", "internal/base/redial", "internal/cli/...", cobra,
+	"ctl/internal/coordination": {[]string{"ctl/internal/guard", "ctl/internal/keyspace", "internal/base/logpipe", "internal/base/platform", "internal/base/redial", "internal/cli/...", cobra,
 		etcdAPI, etcdClient, grpc},
 		"is a client of any etcd server"},
 	"ctl/internal/diagnose": {[]string{"internal/base/platform", "internal/cli/...", "internal/member/diagnosis",

@@ -46,6 +46,9 @@ var additions = []difference{{
 	fromBoth, `holdfast kv (import|rollback) .*json`, ``, `^json \.(expiring|overwritten)=\[\]$`,
 	"A reader of JSON ignores a further field.",
 }, {
+	fromBoth, `/terminal/holdfast lease list`, ``, ` +\S+ of \S+ left, .*`,
+	"Only a terminal gets the further columns, and each line still begins with a lease's ID.",
+}, {
 	fromBoth, `holdfast backup .*json`, ``, `^json \.endpoint=.*`,
 	"A reader of JSON ignores a further field.",
 }}
