@@ -76,8 +76,11 @@ func (r *replay) watch(ctx context.Context, from int64) (next int64, err error) 
 	if err != nil {
 		return 0, err
 	}
-	go r.request(ctx, stream, from)
-	progress := keyspace.NewProgress(ctx, r.session.Client)
+	progress, allCreated := keyspace.NewProgress(ctx, r.session.Client), make(chan struct{})
+	go func() {
+		r.create(stream, from)
+		askProgress(ctx, stream, progress, allCreated)
+	}()
 	for created, size := 0, 0; ; {
 		response, err := stream.Recv()
 		switch {
@@ -90,6 +93,9 @@ func (r *replay) watch(ctx context.Context, from int64) (next int64, err error) 
 			return 0, watchRefusal(response.CancelReason)
 		case response.Created:
 			created++
+			if created == len(r.parts) {
+				close(allCreated)
+			}
 		case len(response.Events) == 0:
 			if created == len(r.parts) && response.Header.GetRevision() >= r.until && progress.Trusted() {
 				return r.until + 1, nil
@@ -114,18 +120,29 @@ type watchRefusal string
 
 func (r watchRefusal) Error() string { return string(r) }
 
-// request creates a watch for each range, and then asks for progress until ctx ends. Recv reports any error.
-func (r *replay) request(ctx context.Context, stream pb.Watch_WatchClient, from int64) {
+// create requests a watch for each range. Recv reports any error.
+func (r *replay) create(stream pb.Watch_WatchClient, from int64) {
 	for _, part := range r.parts {
 		first, end := part.wire()
 		create := &pb.WatchCreateRequest{Key: []byte(first), RangeEnd: []byte(end), StartRevision: from, Fragment: true}
 		_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
 	}
-	for {
+}
+
+// askProgress sends progress requests from the creation of all watches until ctx ends. Recv reports any error.
+func askProgress(ctx context.Context, stream pb.Watch_WatchClient, progress *keyspace.Progress, allCreated <-chan struct{}) {
+	select {
+	case <-ctx.Done():
+		return
+	case <-allCreated:
+	}
+	for created := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(keyspace.ProgressEvery):
+		}
+		if progress.MayAsk(created) {
 			_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
 		}
 	}

@@ -156,13 +156,17 @@ func (s Store) watch(parent context.Context, span replaySpan, each func(Event)) 
 	watcher := clientv3.NewWatcher(s.Client)
 	defer watcher.Close()
 	responses := watcher.Watch(ctx, span.key, clientv3.WithRev(span.from))
-	progress := NewProgress(ctx, s.Client)
+	progress, created := NewProgress(ctx, s.Client), time.Now() // Watch has waited for the server
 	ask := time.NewTicker(ProgressEvery)
 	defer ask.Stop()
 	for {
 		select {
 		case <-ask.C:
-			_ = watcher.RequestProgress(ctx) // a failure also ends the watch, or stalls it
+			if span.endsWithEvent || progress.MayAsk(created) {
+				_ = watcher.RequestProgress(ctx) // a failure also ends the watch, or stalls it
+			} else {
+				stalled.Reset(s.timeout()) // the timeout may be shorter than the pause
+			}
 		case resp, open := <-responses:
 			switch {
 			case resp.CompactRevision != 0:

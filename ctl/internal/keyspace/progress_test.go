@@ -22,6 +22,17 @@ func TestReleasesWithEarlyProgress(t *testing.T) {
 	}
 }
 
+func TestReleasesThatLoseEarlyRequests(t *testing.T) {
+	for version, want := range map[string]bool{
+		"3.4.24": false, "3.4.25": true, "3.4.30": true, "3.4.31": false, "3.5.7": false, "3.5.8": true, "3.5.12": true, "3.5.13": false,
+		"3.6.10": false, "": false,
+	} {
+		if got := losesEarlyRequests(version); got != want {
+			t.Errorf("%q: got %v, want %v", version, got, want)
+		}
+	}
+}
+
 // etcd 3.4.23 replays old events every 100 ms, and its progress responses can overtake those events. The queries
 // follow each other directly, so they begin just after a replay, when a progress response is most likely to come first.
 func TestHistoryWithEarlyProgress(t *testing.T) {
