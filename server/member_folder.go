@@ -54,7 +54,7 @@ func (s *Server) checkMemberFolder() error {
 	}
 	state, _, err := f.plan()
 	if state == datadir.ImportedInPlace {
-		s.log.Warn("etcd's member folder predates this member's data and is not used; move the folder away", "command", moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
+		s.log.Warn("etcd's member folder predates this member's data and is not used; move etcd's files away", "command", moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
 	}
 	if err == nil && f.FolderElsewhere() {
 		s.log.Warn("the member folder is a mount point or symbolic link, but Holdfast stores the data next to that folder; make sure that the whole data directory is on a persistent volume", "data-dir", f.Data)
@@ -153,7 +153,7 @@ func (s *Server) importRestore(f memberFolder, restore datadir.Restore) (old []s
 	if err != nil {
 		return nil, fmt.Errorf("import etcd's database: %w", err)
 	}
-	s.log.Info("imported etcd's database; member/snap and member/wal are no longer used, but removing the member folder resets this member",
+	s.log.Info("imported etcd's database; member/snap is no longer used, but removing the member folder resets this member",
 		"keys", got.Keys, "revision", got.Revision, "member-id", settings.Hex(got.Member), "cluster-id", settings.Hex(got.Cluster), "voters", got.Voters)
 	for adjustment := range strings.Lines(got.Adjustments) {
 		s.log.Warn("the import adjusted a row of etcd's database", "adjustment", strings.TrimSpace(adjustment))

@@ -26,9 +26,13 @@ func refuseFolder(d datadir.Dirs, state datadir.State) error {
 	folder, keep := shellPath(d.Folder()), "rm "+shellPath(d.Record())
 	switch state {
 	case datadir.RemovedEarlier:
+		reset := "holdfast recover --set-aside " + dirArguments(d.Data, d.WAL)
+		if !d.WALInFolder() { // otherwise the folder holds the WAL that was set aside
+			reset += " && rm -r " + folder
+		}
 		return fmt.Errorf("%w: %s was removed, but the data may have been used or replaced since, for example by an earlier release; "+
-			"to keep the data, run `%s`; to reset the member, run `holdfast recover --set-aside %s && rm -r %s`",
-			ErrMemberFolder, folder, keep, dirArguments(d.Data, d.WAL), folder)
+			"to keep the data, run `%s`; to reset the member, run `%s`",
+			ErrMemberFolder, folder, keep, reset)
 	case datadir.FolderOnly:
 		return fmt.Errorf("%w: %s exists without the data, which Holdfast stores next to that folder; copy or mount the whole data directory; to start empty, run `rm -r %s`",
 			ErrMemberFolder, folder, folder)
@@ -136,7 +140,7 @@ func (f memberFolder) migration(moved string, beside, lossy bool) string {
 	if f.HasWAL() {
 		load.command = restoreCommand
 	} else if !beside { // the folder stays until the import has succeeded, so no restart finds an empty directory
-		return load.commandLine() + " && " + moveFolder(f.Dirs, moved)
+		return load.commandLine() + " && " + moveBesideWAL(f.Dirs, moved)
 	}
 	load.file = filepath.Join(moved, "snap", "db")
 	return moveFolder(f.Dirs, moved) + " && " + load.commandLine()
@@ -162,7 +166,19 @@ func (f memberFolder) withEtcdMembers() *settings.Settings {
 	return &set
 }
 
+// moveFolder returns the command that moves etcd's files away, so that etcd's database becomes snap/db in the directory to.
 func moveFolder(d datadir.Dirs, to string) string {
+	if d.HasWAL() {
+		return moveBesideWAL(d, to)
+	}
+	return "mv " + shellPath(d.Folder()) + " " + shellPath(to)
+}
+
+// moveBesideWAL is moveFolder for a member that has a WAL when the command runs. That WAL must stay.
+func moveBesideWAL(d datadir.Dirs, to string) string {
+	if d.WALInFolder() {
+		return "mkdir " + shellPath(to) + " && mv " + shellPath(filepath.Dir(d.Database())) + " " + shellPath(filepath.Join(to, "snap"))
+	}
 	return "mv " + shellPath(d.Folder()) + " " + shellPath(to)
 }
 

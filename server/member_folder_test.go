@@ -91,7 +91,7 @@ func (m *folderMember) notice(want string) {
 	}
 }
 
-// follow runs advice that consists of rm, mv and holdfast recover --set-aside.
+// follow runs advice that consists of rm, mkdir, mv and holdfast recover --set-aside.
 func (m *folderMember) follow(advice string) {
 	m.Helper()
 	for command := range strings.SplitSeq(advice, " && ") {
@@ -99,6 +99,8 @@ func (m *folderMember) follow(advice string) {
 		switch words := strings.Fields(strings.ReplaceAll(command, "'", "")); words[0] {
 		case "rm":
 			err = os.RemoveAll(words[len(words)-1])
+		case "mkdir":
+			err = os.Mkdir(words[1], 0o700)
 		case "mv":
 			err = os.Rename(words[1], words[2])
 		default:
@@ -138,6 +140,20 @@ func (m *folderMember) backup() string {
 	return file
 }
 
+// lacksEtcdWALDir is the test by which an init container detects a lost disk.
+func (m *folderMember) lacksEtcdWALDir() bool {
+	info, err := os.Stat(filepath.Join(m.Folder(), "wal"))
+	return err != nil || !info.IsDir()
+}
+
+// withWALInFolder returns a new member with --wal-dir=DIR/member/wal.
+func (m *folderMember) withWALInFolder() *folderMember {
+	m = newFolderMember(m.T, false)
+	m.WAL = filepath.Join(m.Folder(), "wal")
+	m.cfg.WALDir = m.WAL
+	return m
+}
+
 // Each story begins with a stopped member whose key k is "old".
 var folderStories = map[string]func(m *folderMember){
 	"reset, --wal-dir": func(m *folderMember) {
@@ -160,6 +176,49 @@ var folderStories = map[string]func(m *folderMember){
 			noError(m.T, os.RemoveAll(name))
 		}
 		m.serves("", "new")
+	},
+	"scripts find member/wal, --wal-dir": func(m *folderMember) {
+		file := m.backup()
+		for name, command := range map[string]func(){
+			"start":   func() { m.serves("old", "old") }, // as after release 0.9, or a script that removes only member/wal
+			"restore": func() { _, err := RestoreSnapshot(m.cfg, file); noError(m.T, err) },
+			"import":  func() { m.removeFolder(); _, err := Import(m.cfg, file, false); noError(m.T, err) },
+		} {
+			noError(m.T, os.Remove(filepath.Join(m.Folder(), "wal"))) // fails unless the directory is empty
+			command()
+			if m.lacksEtcdWALDir() {
+				m.Fatalf("no member/wal after the %s", name)
+			}
+		}
+	},
+	"WAL in the folder, etcd's database beside the data": func(m *folderMember) {
+		m = m.withWALInFolder()
+		m.serves("", "old")
+		noError(m.T, os.CopyFS(m.Folder(), os.DirFS(filepath.Join("internal", "datadir", "testdata", "stopped"))))
+		m.follow(m.refuses(ErrForeign)[0])
+		m.serves("old", "new")
+	},
+	"WAL in the folder, migration": func(m *folderMember) {
+		m = m.withWALInFolder()
+		m.addEtcdFiles("stopped")
+		_, afterImport, _ := strings.Cut(m.refuses(ErrForeign)[0], " && ")
+		_, err := Import(m.cfg, m.Database(), true)
+		noError(m.T, err)
+		m.follow(afterImport)
+		m.serves("later", "new")
+	},
+	"WAL in the folder, reset after a rollback": func(m *folderMember) {
+		m = m.withWALInFolder()
+		m.serves("", "old")
+		m.openAsRelease()
+		noError(m.T, os.Remove(m.Marker()))
+		m.follow(m.refuses(ErrMemberFolder)[1])
+		m.serves("", "new")
+		old, err := FindData(filepath.Join(m.Data, "before-recovery", "1"), m.WAL)
+		noError(m.T, err)
+		if c, err := CheckData(old); err != nil || c.Keys != 1 {
+			m.Fatalf("check of the old data: %+v, %v", c, err)
+		}
 	},
 	"released directory": func(m *folderMember) {
 		m.removeFolder()

@@ -11,6 +11,10 @@
 // A record without a marker therefore proves a removal. A directory with neither file is new or
 // was written by a released version, and is never reset.
 //
+// The folder also has an empty directory "wal", because scripts take its absence for a lost disk. That
+// directory has no other meaning: it is missing after a released version, so its removal is no reset.
+// There is no "snap/db", because a copy of such a file would be a false backup.
+//
 // examine.go decides what a start must do, marks.go writes both files, change.go performs resets
 // and imports, volume.go detects a folder on its own volume, and etcd.go and etcd_wal.go read etcd's
 // files. movable.go covers the folder of `holdfast snapshot restore`. later_start.go compares the record

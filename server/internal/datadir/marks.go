@@ -135,6 +135,7 @@ func (d Dirs) Mark(opens uint64) error {
 	if err := d.FS.MkdirAll(d.Folder()); err != nil {
 		return err
 	}
+	_ = d.FS.MkdirAll(d.etcdWALDir()) // only scripts need it, so a file or broken link in its place mustn't prevent the marks
 	if err := recovery.SaveNote(d.FS, d.Marker(), marker{About: about, folder: next}); err != nil {
 		return err
 	}

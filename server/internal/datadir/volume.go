@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,6 +26,19 @@ func (d Dirs) FolderElsewhere() bool {
 	}
 	inside, err := filepath.Rel(data, folder)
 	return err != nil || !filepath.IsLocal(inside) || isMountPoint(folder)
+}
+
+// WALInFolder reports whether the WAL's directory is in the member folder, as with --wal-dir=DIR/member/wal.
+func (d Dirs) WALInFolder() bool {
+	for _, resolve := range []func(string) (string, error){filepath.Abs, realPath} {
+		folder, folderErr := resolve(d.Folder())
+		wal, walErr := resolve(d.WAL)
+		inside, err := filepath.Rel(folder, wal)
+		if errors.Join(folderErr, walErr, err) == nil && filepath.IsLocal(inside) {
+			return true
+		}
+	}
+	return false
 }
 
 func realPath(name string) (string, error) {
