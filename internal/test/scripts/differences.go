@@ -46,8 +46,8 @@ var additions = []difference{{
 	fromBoth, `holdfast kv (import|rollback) .*json`, ``, `^json \.(expiring|overwritten)=\[\]$`,
 	"A reader of JSON ignores a further field.",
 }, {
-	fromBoth, `/terminal/holdfast lease list`, ``, ` +\S+ of \S+ left, .*`,
-	"Only a terminal gets the further columns, and each line still begins with a lease's ID.",
+	fromBoth, `/(terminal.*|job-control|.*-prompt|piped-to-script)/holdfast lease list`, ``, ` +\S+ of \S+ left, .*`,
+	"In these contexts standard output is a terminal. Only a terminal gets the further columns, and each line still begins with a lease's ID.",
 }, {
 	fromBoth, `holdfast backup .*json`, ``, `^json \.endpoint=.*`,
 	"A reader of JSON ignores a further field.",
