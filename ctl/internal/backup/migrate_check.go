@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,6 +44,9 @@ the new cluster has fewer members, or if FILE has an alarm. It leaves no file be
 			return importError(err)
 		}
 		report := describeImport(cfg, got)
+		if got.AuthEnabled && (strings.HasPrefix(got.SourceVersion, "3.4.") || strings.HasPrefix(got.SourceVersion, "3.5.")) {
+			report.Warnings = append(report.Warnings, "older releases of etcd 3.4 and 3.5 skip permission checks behind the fence: if you don't trust all clients, migrate without a fence, as docs/from-etcd.md describes")
+		}
 		report.printWarnings(cmd)
 		problems := f.machineProblems(cfg, file, got)
 		for _, obstacle := range report.obstacles(cfg, got) {

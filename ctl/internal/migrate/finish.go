@@ -156,6 +156,9 @@ func (s *step) compare(c *cluster) error {
 // history, somebody has disarmed the alarm, and its writes must be kept.
 func (s *step) acceptUnfenced(c *cluster) error {
 	j := s.journal
+	if err := importedFence.checkNoCorruption(c); err != nil {
+		return cli.ExitWith(cli.ExitData, fmt.Errorf("%w: check --endpoints, and that the new cluster runs %s", err, j.to()))
+	}
 	continues, err := c.members[0].continues(j.New)
 	if err != nil {
 		return err
