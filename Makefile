@@ -291,7 +291,7 @@ differential: ## send REQUESTS=100000 random requests to Holdfast and etcd, and 
 	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -seeds $(REQUESTS) -steps 1500 -requests $(REQUESTS) -seed $(SEED) $(if $(TLS),-tls)
 
 migration: ## from etcd 3.4 to 3.7 to Holdfast and back, on three members, and random requests through the Go clients 3.5 and 3.6 (needs Debian 12); SEED=1
-	$(GO) test -count=1 -timeout 0 -v ./internal/test/migration -versions 3.4,3.5,3.6,3.7 -members 3 -seed $(SEED)
+	$(GO) test -count=1 -timeout 0 -v ./internal/test/migration -versions 3.4,3.5,3.6,3.7 -members 3 -seed $(SEED) -megabytes 50 -ttl 10 -linger 12s
 	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -run TestRandomStepsAgree -steps 1500 -seed $(SEED) -client 3.5
 	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -run TestRandomStepsAgree -steps 1500 -seed $(SEED) -client 3.6
 

@@ -11,6 +11,11 @@ var (
 	versionList = flag.String("versions", "", "minor versions of etcd, oldest first and separated by commas; default: 3.4, if available, and 3.7")
 	members     = flag.Int("members", 1, "members of each cluster")
 	seed        = flag.Uint64("seed", 1, "seed of the workloads")
+
+	megabytes = flag.Int("megabytes", 1, "data of a fenced migration")
+	ttl       = flag.Int("ttl", 30, "seconds of the leases that live through a fenced migration")
+	linger    = flag.Duration("linger", 0, "the operator's wait between preparing and switching")
+	pauses    = flag.Bool("pauses", false, "run TestPauses")
 )
 
 // holdfast is the path of the program under test.
