@@ -64,6 +64,10 @@ var figures = []figure{
 		command: goBench + ". -benchtime 1x ./ctl/internal/archive",
 		blocks:  []renderer{archiveTable},
 	}, {
+		name: "migration", page: "bench/README.md", takes: "4 min", needs: idle, disk: os.TempDir(),
+		command: "go test -vet=off -count=1 -timeout 20m -v -run '^TestPauses$' ./internal/test/migration -pauses -members 3 -megabytes 50 -ttl 10 -linger 1m",
+		blocks:  []renderer{migrationTable},
+	}, {
 		// Exit code 1 means that the simulator missed some rows. The table publishes those misses.
 		name: "calibration", page: "bench/calibration.md", takes: "6 min", needs: idle, disk: memoryDir(),
 		command: `go build -o "$OUT/policy" ./examples/policy
