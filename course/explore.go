@@ -30,9 +30,9 @@ const exploreHelp = `Visualize Raft in a browser. The explorer runs the producti
 simulator, and steps forward and backward through every message, disk write and Raft
 decision. It offers guided lessons, and lets you inject faults yourself.
 
-Without an argument, the page opens at the first lesson. A library scenario, a scenario
-file or --seed opens that run instead, such as a failing seed, and "sandbox" opens a
-cluster without a script. The page is served on a loopback address only.
+Without an argument, the home page lists the lessons and scenarios. A library scenario, a
+scenario file or --seed opens that run instead, such as a failing seed, and "sandbox" opens
+a cluster without a script. The page is served on a loopback address only.
 
 With --protocol, the page shows your own implementation of consensus, and a failing run
 opens at its failure (docs/lab/protocol-commands.md).`

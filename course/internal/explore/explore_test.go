@@ -32,38 +32,6 @@ func TestPlay(t *testing.T) {
 	}
 }
 
-// TestTales: the list has titles, and the story with which the page begins.
-func TestTales(t *testing.T) {
-	first := false
-	for _, tale := range Tales() {
-		first = first || tale.Name == "election" && tale.Lesson == 1 && tale.Rule != ""
-		if tale.Title == "" {
-			t.Errorf("%s has no title", tale.Name)
-		}
-	}
-	if !first {
-		t.Error("election is not the first lesson")
-	}
-}
-
-// TestMenu: each item names a scenario that is no lesson, and has a title that fits a narrow screen.
-func TestMenu(t *testing.T) {
-	tales := map[string]Tale{}
-	for _, tale := range Tales() {
-		tales[tale.Name] = tale
-		if (tale.Lesson == 0) != (tale.Group != "" && tale.Label != "") {
-			t.Errorf("%+v", tale)
-		}
-	}
-	for _, section := range menu {
-		for _, item := range section.items {
-			if got := tales[item.name]; got.Group != section.group || got.Label != item.label || len(item.label) > 45 {
-				t.Errorf("%v is listed as %+v", item, got)
-			}
-		}
-	}
-}
-
 // TestServer: it serves the page and runs, to this machine's own names only, and asks for JSON, which a form of
 // another site can't send.
 func TestServer(t *testing.T) {

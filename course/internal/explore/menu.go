@@ -1,97 +1,118 @@
 package explore
 
-// menuItem is a scenario's short title. The scenario's own heading is often a long sentence, or cites a bug report.
-type menuItem struct{ name, label string }
+import (
+	"fmt"
+	"slices"
+	"strings"
 
-// otherGroup has the scenarios that menu lacks, under their headings.
-const otherGroup = "Other scenarios"
+	"github.com/holdfast-db/holdfast/sim"
+)
 
-// menu lists the scenarios that are no lessons, in the groups of sim/scenarios/README.md.
-var menu = []struct {
-	group string
-	items []menuItem
+// parts divides the lessons as docs/lab/students.md does. A part begins with its first lesson, and ends before the next part.
+var parts = []struct {
+	first      int
+	group, lab string
 }{
-	{"Elections and replication", []menuItem{
-		{"leader-with-request", "The leader fails with a forwarded request"},
-		{"reconnect-with-request", "A connection loses a forwarded request"},
-		{"stalled-follower", "A follower's state machine stalls"},
-		{"priority-succession", "Priorities choose the next leader"},
-		{"priority-return", "Leadership returns to a preferred member"},
-		{"priority-sick-member", "The preferred leader is sick"},
+	{1, "Elections, writes and what clients see", "service"},
+	{6, "Raft's rules in detail", "raft"},
+	{13, "The storage engine", "store"},
+	{21, "Finding bugs", ""},
+}
+
+// subjects lists the scenarios that are no lessons, in the groups of sim/scenarios/README.md.
+var subjects = []struct {
+	group string
+	names []string
+}{
+	{"Elections and replication", []string{
+		"leader-with-request", "reconnect-with-request", "stalled-follower", "priority-succession", "priority-return",
+		"priority-sick-member",
 	}},
-	{"Partitions", []menuItem{
-		{"cloudflare-2020", "One link fails (Cloudflare, 2020)"},
-		{"one-way", "The leader can send, but not receive"},
-		{"lost-member-returns", "A member returns with an old term"},
+	{"Partitions", []string{
+		"cloudflare-2020", "one-way", "lost-member-returns",
 	}},
-	{"Linearizable reads", []menuItem{
-		{"stale-question", "A follower asks a deposed leader"},
-		{"read-before-commit", "A new leader's first read"},
-		{"late-read-index", "A read index arrives late"},
-		{"slow-round-trip", "Reads over slow links"},
-		{"distant-reads", "Reads among distant members"},
-		{"pipelined-read-rounds", "A deposed leader's read rounds"},
-		{"pipelined-read-index", "A write between two read rounds"},
-		{"hung-follower-read", "A follower hangs during a read"},
-		{"removed-while-reading", "A follower is removed during a read"},
+	{"Linearizable reads", []string{
+		"stale-question", "read-before-commit", "late-read-index", "slow-round-trip", "distant-reads", "pipelined-read-rounds",
+		"pipelined-read-index", "hung-follower-read", "removed-while-reading",
 	}},
-	{"Power loss", []menuItem{
-		{"power-loss", "All machines lose power during a sync"},
-		{"acknowledged-before-sync", "A sole member loses power"},
-		{"answered-then-dark", "Power fails just after an acknowledgement"},
-		{"crash-while-compacting", "Power fails during a compaction"},
-		{"crash-while-installing", "Power fails during a snapshot transfer"},
+	{"Power loss", []string{
+		"power-loss", "acknowledged-before-sync", "answered-then-dark", "crash-while-compacting", "crash-while-installing",
 	}},
-	{"Disk faults and corruption", []menuItem{
-		{"full-leader", "The leader's disk fills up"},
-		{"full-follower", "A follower's disk fills up"},
-		{"small-volume", "A member has a small volume"},
-		{"hung-leader", "The leader's disk hangs"},
-		{"hung-disk-clients", "A member with a hung disk serves clients"},
-		{"hung-disk-bound", "A hung disk exhausts a follower's memory"},
-		{"slow-disks", "Every disk is slow"},
-		{"rot-in-turn", "Three disks are corrupted in turn"},
-		{"rotten-snapshot", "The leader's snapshot is corrupt"},
-		{"wrong-state", "A member's memory is corrupted"},
-		{"old-disk", "A disk is reverted to an old copy"},
-		{"old-disk-of-old-voters", "A reverted disk lists replaced voters"},
-		{"old-disk-request-ids", "A reverted disk repeats a boot number"},
-		{"old-disk-heartbeat", "A reverted disk holds uncommitted entries"},
-		{"old-leader", "The leader's disk is reverted"},
-		{"wedge", "An election after a missed rejoin"},
+	{"Disk faults and corruption", []string{
+		"full-leader", "full-follower", "small-volume", "hung-leader", "hung-disk-clients", "hung-disk-bound", "slow-disks",
+		"rot-in-turn", "rotten-snapshot", "wrong-state", "old-disk", "old-disk-of-old-voters", "old-disk-request-ids",
+		"old-disk-heartbeat", "old-leader", "wedge",
 	}},
-	{"Membership changes", []menuItem{
-		{"campaign-before-apply", "A candidate has not applied a change"},
-		{"learner-too-early", "A learner is promoted too early"},
-		{"removed-learner", "A removed learner's machine rejoins"},
-		{"removed-goes-on", "A removed member keeps running"},
-		{"removed-returns", "A removed member restarts"},
-		{"two-moves", "Two members change their addresses"},
-		{"moved-while-down", "Peers move while a member is down"},
-		{"relay", "A follower connects through a relay"},
-		{"survivor", "A sole survivor forms a new cluster"},
+	{"Membership changes", []string{
+		"campaign-before-apply", "learner-too-early", "removed-learner", "removed-goes-on", "removed-returns", "two-moves",
+		"moved-while-down", "relay", "survivor",
 	}},
-	{"Watches, leases and authentication", []menuItem{
-		{"watch", "A watch resumes on another member"},
-		{"slow-watchers", "Compactions overtake slow watchers"},
-		{"lease", "A lease expires"},
-		{"stalled-leader-leases", "A deposed leader must not expire leases"},
-		{"users", "A write without permission is denied"},
-		{"auth-restored", "Permissions survive a restart"},
+	{"Watches, leases and authentication", []string{
+		"watch", "slow-watchers", "lease", "stalled-leader-leases", "users", "auth-restored",
 	}},
 }
 
-// placeInMenu gives a scenario its group and label, and returns its position in the menu.
-func placeInMenu(t *Tale) (position int) {
-	for _, section := range menu {
-		for _, item := range section.items {
-			if item.name == t.Name {
-				t.Group, t.Label = section.group, item.label
-				return position
-			}
-			position++
+// otherGroup has the scenarios that subjects lacks.
+const otherGroup = "Other scenarios"
+
+// Tale is a lesson or a scenario on the home page.
+type Tale struct {
+	Name  string `json:"name"`
+	Title string `json:"title"`
+	Group string `json:"group"`
+	// Lesson is the number of a lesson, and Summary its subject in a sentence. The lesson prepares for Lab.
+	Lesson  int    `json:"lesson,omitempty"`
+	Summary string `json:"summary,omitempty"`
+	Lab     string `json:"lab,omitempty"`
+
+	position int
+}
+
+// Tales lists the library and SearchLesson: the lessons by number, and then the other scenarios by subject.
+func Tales() []Tale {
+	list := []Tale{searchTale}
+	for _, name := range sim.Stories() {
+		text, _ := sim.Story(name)
+		s, err := sim.ParseScenario(text)
+		if err != nil {
+			panic(fmt.Sprintf("scenario %s: %v", name, err)) // tests read them all
+		}
+		tale := Tale{Name: name, Title: s.Title, Lesson: s.Lesson}
+		if s.Lesson != 0 {
+			tale.Summary = strings.ReplaceAll(s.About, "\n", " ")
+		}
+		list = append(list, tale)
+	}
+	for i := range list {
+		if list[i].Lesson != 0 {
+			list[i].placeLesson()
+		} else {
+			list[i].placeScenario(len(list))
 		}
 	}
-	t.Group, t.Label = otherGroup, t.Title
-	return position
+	slices.SortStableFunc(list, func(a, b Tale) int { return a.position - b.position })
+	return list
+}
+
+func (t *Tale) placeLesson() {
+	t.position = t.Lesson
+	for _, part := range parts {
+		if part.first <= t.Lesson {
+			t.Group, t.Lab = part.group, part.lab
+		}
+	}
+}
+
+// placeScenario gives a scenario its group, and a position from first on.
+func (t *Tale) placeScenario(first int) {
+	t.position = first
+	for _, subject := range subjects {
+		if i := slices.Index(subject.names, t.Name); i >= 0 {
+			t.Group = subject.group
+			t.position += i
+			return
+		}
+		t.position += len(subject.names)
+	}
+	t.Group = otherGroup
 }

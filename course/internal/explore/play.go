@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/sim"
@@ -238,33 +237,3 @@ func (q *Request) command() string {
 
 // quoted makes one word of a text for a shell.
 func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
-
-// Tale names a story of the library.
-type Tale struct {
-	Name   string `json:"name"`
-	Title  string `json:"title"`
-	Lesson int    `json:"lesson,omitempty"` // its place among the lessons
-	Rule   string `json:"rule,omitempty"`
-	// Group and Label place a scenario in the menu. A lesson has neither.
-	Group string `json:"group,omitempty"`
-	Label string `json:"label,omitempty"`
-}
-
-// Tales lists the library and SearchLesson. The scenarios that are no lessons have the order of the menu.
-func Tales() (list []Tale) {
-	positions := map[string]int{}
-	for _, name := range sim.Stories() {
-		text, _ := sim.Story(name)
-		s, err := sim.ParseScenario(text)
-		if err != nil {
-			panic(fmt.Sprintf("scenario %s: %v", name, err)) // tests read them all
-		}
-		tale := Tale{Name: name, Title: s.Title, Lesson: s.Lesson, Rule: s.Rule.Text}
-		if tale.Lesson == 0 {
-			positions[name] = placeInMenu(&tale)
-		}
-		list = append(list, tale)
-	}
-	slices.SortStableFunc(list, func(a, b Tale) int { return positions[a.Name] - positions[b.Name] })
-	return append(list, searchTale)
-}

@@ -16,7 +16,7 @@ func TestHunt(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds Holdfast with a bug")
 	}
-	p := open(t, explore(t, binary(t)))
+	p := open(t, explore(t, binary(t), "election"))
 	run := func(button string) string {
 		t.Helper()
 		p.do(chromedp.Evaluate(query(button)+".click()", nil), chromedp.Poll("!!"+query("#hunt[aria-busy=false]"), nil, chromedp.WithPollingTimeout(0)))

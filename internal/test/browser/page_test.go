@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -69,14 +70,16 @@ const throughLesson = `(async () => {
 })()`
 
 // TestLessons goes through both variants of every lesson with Page Down, as a presenter's clicker does, outside a
-// checkout. Each step must fit the window. Only a question shares its picture with the step before or after it.
+// checkout, in the order of students.md. Each step must fit the window. Only a question shares its picture with the step before or after it.
 func TestLessons(t *testing.T) {
-	p := open(t, explore(t, binary(t)))
-	p.await(query("#tales optgroup"))
-	lessons, seen := p.count("#tales optgroup[label=Lessons] option"), map[string]bool{}
-	for range lessons {
+	p := open(t, explore(t, binary(t), "election"))
+	p.await(query("#lessons a"))
+	path := studentsPath(t)
+	for i, name := range path {
 		title := p.text("#title")
-		seen[title] = true
+		if !p.is(showing(name)) || !strings.HasPrefix(title, fmt.Sprint(i+1, ". ")) {
+			t.Fatalf("lesson %d is %q, but students.md has %s", i+1, title, name)
+		}
 		if problems := ask[string](t, p.ctx, throughLesson); problems != "" {
 			t.Errorf("%s: %s", title, problems)
 		}
@@ -91,8 +94,8 @@ func TestLessons(t *testing.T) {
 		}
 		p.press(kb.PageDown) // the next lesson
 	}
-	if len(seen) != lessons || lessons < 13 {
-		t.Errorf("Page Down led through %d of %d lessons", len(seen), lessons)
+	if lessons := p.count("#lessons a"); lessons != len(path) {
+		t.Errorf("Page Down led through %d of %d lessons", len(path), lessons)
 	}
 }
 
@@ -338,7 +341,7 @@ func TestDelay(t *testing.T) {
 
 // TestError checks that an error can be closed, and leaves the previous run usable.
 func TestError(t *testing.T) {
-	p := open(t, explore(t, binary(t)))
+	p := open(t, explore(t, binary(t), "election"))
 	title := p.text("#title")
 	p.do(chromedp.Evaluate(`location.hash = "#story=<b>none"`, nil))
 	p.await(query("#message.failed") + `?.textContent.includes("<b>none")`)

@@ -32,7 +32,7 @@ const pictureText = `["left", "panels"].map((id) => document.getElementById(id).
 
 // TestLabelsLeaveTimersFree gives every member the widest labels, in rings of each size.
 func TestLabelsLeaveTimersFree(t *testing.T) {
-	p := open(t, explore(t, binary(t)))
+	p := open(t, explore(t, binary(t), "election"))
 	for nodes := 2; nodes <= 9; nodes++ {
 		p.show(fragmentOf(fmt.Sprintf("nodes %d\nsend put x 1 on 1 by Ann\nsend put x 2 on 2 by Ben\nwait 10ms\ntell Now.", nodes)))
 		if got := p.count(".timer"); got != nodes {
@@ -117,7 +117,7 @@ func (p tab) pageUntil(phrase string) {
 
 // TestPictureShowsTheText: the slow links and the messages that a step speaks of are in its picture.
 func TestPictureShowsTheText(t *testing.T) {
-	p := open(t, explore(t, binary(t)))
+	p := open(t, explore(t, binary(t), "election"))
 	for _, c := range []struct {
 		lesson, phrase, selector string
 		count                    int
@@ -134,9 +134,9 @@ func TestPictureShowsTheText(t *testing.T) {
 	}
 }
 
-// TestFirstScreen accepts both invitations, and finds a scenario by its title.
+// TestFirstScreen accepts both invitations of the first lesson.
 func TestFirstScreen(t *testing.T) {
-	address := explore(t, binary(t))
+	address := explore(t, binary(t), "election")
 	p := open(t, address)
 	for _, size := range [][2]int64{{420, 800}, {1366, 768}} {
 		p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
@@ -153,10 +153,6 @@ func TestFirstScreen(t *testing.T) {
 	p.await(query("#invitation:not([hidden])"))
 	p.click("[data-key=member-2]")
 	p.tool("Crash")
-
-	const wedge = `#tales [label="Disk faults and corruption"] [value=wedge]`
-	p.await(query(wedge) + `?.textContent === "An election after a missed rejoin"`)
-	p.await(`[...document.querySelectorAll("#tales option")].every((o) => o.textContent !== o.value)`)
 }
 
 // screenshot saves the page if -screenshots is set.
@@ -175,7 +171,7 @@ func (p tab) screenshot(name string) {
 // TestHeartbeatsStayVisible moves through a new leader's first messages in small steps. It ends at the moment when a
 // heartbeat and a response are closest.
 func TestHeartbeatsStayVisible(t *testing.T) {
-	p := open(t, explore(t, binary(t)))
+	p := open(t, explore(t, binary(t), "election"))
 	p.show("#sandbox=5")
 	for _, size := range [][2]int64{{420, 800}, {1366, 768}} {
 		p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
@@ -201,7 +197,7 @@ func TestHeartbeatsStayVisible(t *testing.T) {
 
 // TestNoTermColorsBeforeTerms: members and entries are gray, the color of term 0, until a lesson introduces terms.
 func TestNoTermColorsBeforeTerms(t *testing.T) {
-	p := open(t, explore(t, binary(t)))
+	p := open(t, explore(t, binary(t), "election"))
 	const colored = `[...document.querySelectorAll(".member, .entry")].map((e) => getComputedStyle(e)).some((s) => s.getPropertyValue("--term") !== s.getPropertyValue("--t0"))`
 	for lesson, phrase := range map[string]string{"election": "election timer", "first-minute": "keeps a log"} {
 		p.show("#story=" + lesson)
@@ -232,10 +228,9 @@ func TestScreenshots(t *testing.T) {
 	if err := os.MkdirAll(*screenshots, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	p := open(t, explore(t, binary(t)))
-	p.await(query("#tales optgroup"))
+	p := open(t, explore(t, binary(t), "election"))
 	var narration strings.Builder
-	for i, lesson := range ask[[]string](t, p.ctx, `[...document.querySelectorAll("#tales optgroup[label=Lessons] option")].map((o) => o.value)`) {
+	for i, lesson := range studentsPath(t) {
 		if *lessons != "" && !slices.Contains(strings.Split(*lessons, ","), lesson) {
 			continue
 		}

@@ -26,6 +26,13 @@ func TestSite(t *testing.T) {
 	t.Cleanup(folder.Close)
 	for _, address := range []string{"file://" + out + ".html", folder.URL + "/"} {
 		p := open(t, address)
+		p.listsTheLibrary()
+		if !p.is(`getComputedStyle(document.querySelector("#lessons ol")).display === "grid"`) {
+			t.Errorf("%s lacks the home page's style sheet", address)
+		}
+		p.follow("lease")
+		p.click("#to-home")
+		p.follow("election")
 		if !p.is(`getComputedStyle(document.body).display === "grid" && getComputedStyle(document.body).margin === "0px"`) {
 			t.Errorf("%s lacks a style sheet", address)
 		}

@@ -29,7 +29,7 @@ func (p tab) shows(selector, texts string) {
 
 // TestStorageViews: each view shows what the lesson's text says beside it, without scrolling.
 func TestStorageViews(t *testing.T) {
-	p := open(t, explore(t, binary(t)))
+	p := open(t, explore(t, binary(t), "election"))
 	lesson := ""
 	for _, c := range []struct{ lesson, words, selector, texts string }{
 		{"wal-batch", "May n1 acknowledge", ".st-dirty :is(.st-state, .st-disk .st-is-missing)", "not synced||||||"},

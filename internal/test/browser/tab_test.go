@@ -20,8 +20,8 @@ type tab struct {
 	ctx context.Context
 }
 
-// loaded holds when the page shows a run and waits for no other.
-const loaded = `!document.body.classList.contains("busy") && !!document.querySelector(".member")`
+// loaded holds when the page shows a run or the home page, and waits for no run.
+const loaded = `!document.body.classList.contains("busy") && !!document.querySelector("#run:not([hidden]) .member, #home:not([hidden]) li")`
 
 // open shows an address on a projector of 1024 by 768 pixels. Animations are off, so that a step is immediate.
 func open(t *testing.T, address string) tab {

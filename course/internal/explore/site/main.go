@@ -36,7 +36,7 @@ type site struct {
 	page    map[string][]byte // by name
 	runtime []byte            // Go's own script that starts a module
 	module  []byte
-	first   string // JSON: the run that the page begins with, and the list of stories
+	first   string // JSON: the first lesson, and the list for the home page
 }
 
 func write(out string) error {
@@ -90,7 +90,7 @@ func first() (string, error) {
 	return string(b), err
 }
 
-// beginning is the story that the page shows to who asks for none (address.js).
+// beginning is the first lesson.
 const beginning = "election"
 
 // build compiles the simulator.

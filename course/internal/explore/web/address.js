@@ -6,9 +6,6 @@ import {freeFrom, timeOfAct} from "./film.js";
 
 /** @typedef {Request & {t?: number, event?: number, select?: string, view?: string}} Place t is the time in µs; older links have an event */
 
-/** @type {Place} */
-export const BEGINNING = {story: "election"};
-
 /** A run without a script is simulated in parts of this length, for at most FREE_MAX (branch.go). Both are µs. */
 const PART = 5_000_000, FREE_MAX = 60_000_000;
 
@@ -18,7 +15,7 @@ export const untilAfter = (request, time) => Math.min(freeFrom(request) + FREE_M
 const TEXTS = /** @type {const} */ (["story", "text", "faults", "bug", "select", "view"]);
 const NUMBERS = /** @type {const} */ (["sandbox", "seed", "from", "until", "t", "event"]);
 
-/** @returns {Place} */
+/** @returns {Place | undefined} undefined if the address names no run, as that of the home page */
 export function readAddress(hash = location.hash) {
   const words = new URLSearchParams(hash.replace(/^#/, ""));
   /** @type {Place} */
@@ -33,7 +30,7 @@ export function readAddress(hash = location.hash) {
   if (words.has("do")) place.do = words.getAll("do");
   if (words.has("act")) place.acts = words.getAll("act");
   if (place.sandbox || place.acts) place.until ||= untilAfter(place, Math.max(place.t || 0, ...(place.acts || []).map(timeOfAct)));
-  return place.story || place.text || place.seed || place.sandbox ? place : {...BEGINNING};
+  return place.story || place.text || place.seed || place.sandbox ? place : undefined;
 }
 
 /** @param {Place} place */

@@ -8,6 +8,7 @@ import {$, clock, el, setText} from "./dom.js";
 import {Film, isCut, timeOfAct, upTo} from "./film.js";
 import {Hand} from "./hand.js";
 import {highlight} from "./highlight.js";
+import {Home} from "./home.js";
 import {Hunting} from "./hunt.js";
 import {Inspector} from "./inspector.js";
 import {Ring} from "./network.js";
@@ -59,9 +60,9 @@ const cursor = /** @type {HTMLInputElement} */ ($("cursor"));
 const routine = /** @type {HTMLInputElement} */ ($("routine"));
 const allPanels = /** @type {HTMLInputElement} */ ($("all-panels"));
 const paper = /** @type {HTMLInputElement} */ ($("paper"));
-const tales = /** @type {HTMLSelectElement} */ ($("tales"));
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 const player = new Player(draw, remember);
+const home = new Home();
 const ring = new Ring(actions), story = new Story(actions), hand = new Hand(actions);
 const panels = new Panels(actions, Boolean(source.hunt)), inspector = new Inspector(source);
 const searching = new Searching(source, actions, still);
@@ -92,7 +93,7 @@ function amend(change) {
 }
 
 /**
- * Simulates a run and shows it. If that fails, the page keeps the previous run.
+ * Simulates a run and shows it. If that fails, the page keeps the previous run, or shows the home page.
  * @param {Place} wanted
  * @param {{push?: boolean, play?: boolean}} [how] push: the browser's Back button returns to the current place
  */
@@ -109,7 +110,9 @@ async function show(wanted, {push = true, play = false} = {}) {
     load(wanted, run, push);
     if (play) player.play();
   } catch (e) {
-    if (loading === wanted) say(e instanceof Error ? e.message : String(e), true);
+    if (loading !== wanted) return;
+    if (!film) home.show();
+    say(e instanceof Error ? e.message : String(e), true);
   } finally {
     clearTimeout(slow);
     if (loading === wanted) {
@@ -133,10 +136,10 @@ function load(wanted, run, push) {
   const title = run.lesson ? `${run.lesson}. ${run.title}` : run.title || "Scenario";
   document.title = `${title} · Holdfast`;
   $("title").textContent = title;
-  tales.value = place.story || "";
+  home.hide();
   paper.checked = Boolean(place.paper);
   $("paper-switch").hidden = !place.sandbox || Boolean(run.protocol);
-  tales.hidden = Boolean(run.protocol) && !run.lesson; // the lessons describe Holdfast's member
+  $("to-home").hidden = Boolean(run.protocol) && !run.lesson; // the lessons describe Holdfast's member
   hunting?.load(run);
   const f = new Film(run, requestOf(place));
   const atEvent = place.event ? f.moments[upTo(f.moments, place.event, (t) => f.event(t)) - 1] : undefined;
@@ -277,6 +280,7 @@ function draw() {
 /** @param {KeyboardEvent} e */
 function key(e) {
   const target = /** @type {HTMLElement} */ (e.target), paging = e.key === "PageDown" || e.key === "PageUp" || e.key === "Escape";
+  if (!film && e.key !== "Escape") return; // the keys scroll the home page
   if (e.ctrlKey || e.metaKey || e.altKey || !paging && target.matches("input:not([type=range], [type=checkbox]), select, textarea")) return;
   if (e.key === " " && target.matches("button, summary, [type=checkbox]")) return;
   const move = (/** @type {1 | -1} */ way) => () => (e.shiftKey ? player.jump(way) : player.step(way));
@@ -294,18 +298,26 @@ function dismiss() {
 
 async function listTales() {
   const all = await source.tales();
-  const option = (/** @type {Tale} */ t) => el("option", {value: t.name, title: `holdfast explore ${t.name}`}, t.label || `${t.lesson}. ${t.title.split(":")[0]}`);
-  const groups = Map.groupBy(all.filter((t) => !t.lesson), (t) => t.group);
-  lessons = all.filter((t) => t.lesson).sort((a, b) => (a.lesson || 0) - (b.lesson || 0));
-  tales.replaceChildren(el("option", {value: "", disabled: true}, "Lessons…"),
-    el("optgroup", {label: "Lessons"}, ...lessons.map(option)), ...[...groups].map(([label, list]) => el("optgroup", {label}, ...list.map(option))));
-  tales.value = place.story || "";
+  lessons = all.filter((t) => t.lesson);
+  home.list(all);
   redraw();
+}
+
+/** Leaves the run, and abandons a run that is loading. */
+function showHome() {
+  film = undefined;
+  loading = undefined;
+  place = {};
+  player.rest();
+  document.body.classList.remove("busy");
+  say("");
+  home.show();
 }
 
 /** Opens the page's address. A new sandbox starts running at once. */
 function open() {
   const wanted = readAddress();
+  if (!wanted) return showHome();
   return show(wanted, {push: false, play: Boolean(wanted.sandbox) && wanted.t === undefined && !still.matches});
 }
 
@@ -320,19 +332,19 @@ $("forth").addEventListener("click", () => player.step(1));
 $("play").addEventListener("click", () => player.toggle());
 $("search-begin").addEventListener("click", () => player.rest(film?.ends)); // the search starts from the last moment
 $("close").addEventListener("click", () => say(""));
-$("sandbox").addEventListener("click", () => show(readAddress("#sandbox"), {play: !still.matches}));
+$("sandbox").addEventListener("click", () => show(readAddress("#sandbox") || {}, {play: !still.matches}));
 $("speed").addEventListener("change", (e) => { player.speed = Number(/** @type {HTMLSelectElement} */ (e.target).value); });
 routine.addEventListener("change", redraw);
 allPanels.addEventListener("change", redraw);
 paper.addEventListener("change", () => actions.change({paper: paper.checked}));
 cursor.addEventListener("input", () => player.rest(Math.round(player.timeAt(player.length * Number(cursor.value) / Number(cursor.max)))));
-tales.addEventListener("change", () => show({story: tales.value}));
 $("seed").addEventListener("change", (e) => {
   const {value} = /** @type {HTMLInputElement} */ (e.target), seed = Number(value);
   if (Number.isSafeInteger(seed) && seed > 0) show({seed});
   else if (value) say("The seed must be a positive integer.", true);
 });
 addEventListener("keydown", key);
+history.scrollRestoration = "manual"; // the home page restores its own position
 addEventListener("hashchange", open);
 addEventListener("resize", redraw);
 

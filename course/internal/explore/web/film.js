@@ -32,6 +32,9 @@ export const freeFrom = (request) => (request.sandbox ? 0 : request.acts?.length
 /** The parts of the picture that a scenario's show steps introduce (sim/scenario_show.go). Only "all" shows the details. */
 const PARTS = ["roles", "clients", "logs", "messages", "commits", "terms", "timers", "requests", "details"];
 
+/** The actions that arrange a scenario's cluster, or end the scenario, and are no faults. */
+const ARRANGES = /^(campaign|transfer|add|clone|heal)\b/;
+
 /** The request's way to the member and the response's way back, as far as they were completed. @param {Ask} a */
 export const tripsOf = (a) => [
   ...a.arrived ? [{sent: a.at, arrives: a.arrived, response: false}] : [],
@@ -143,6 +146,15 @@ export class Film {
     if (this.run.protocol && (failure || !lesson)) return film.ends;
     const narrated = lesson && !this.request.do?.length && (!failure || this.withoutRule);
     return (narrated ? this.beats : this.notes).at(-1)?.at ?? film.ends;
+  }
+
+  /** The run follows a script from start to end, and has no narration that would set the pace. */
+  get unnarrated() { return !this.beats.length && !this.random && !this.manual && this.freeFrom === Infinity; }
+
+  /** The time of a scenario's first fault, or of an earlier action that it marks as a cause; undefined if it has neither. */
+  get firstFault() {
+    const caused = (/** @type {number} */ i) => this.notes[i - 1]?.kind === "step" && this.notes[i - 1].text.startsWith("cause ");
+    return this.notes.find((n, i) => n.kind === "action" && (!ARRANGES.test(n.text) || caused(i)))?.at;
   }
 
   get begins() { return this.moments[0] || 0; }

@@ -3,7 +3,8 @@
 
 import {upTo} from "./film.js";
 
-const SCENE = 7000; // ms on the screen between two steps of a narration, at most
+const SCENE = 7000; // ms on the screen between two steps of a narration or of a script, at most
+const LEAD = 3000; // ms on the screen before a script's first fault, at most
 const TRIP = 900; // ms on the screen for a message between a named client and a member, at least
 
 /** @typedef {(µs: number) => number} Pace the ms on the screen for the time between two moments */
@@ -22,6 +23,23 @@ function interpolate(value, from, to) {
   if (i < 0) return to[0];
   if (i === from.length - 1) return to[i];
   return to[i] + (to[i + 1] - to[i]) * (value - from[i]) / (from[i + 1] - from[i]);
+}
+
+/**
+ * Speeds up a script without narration, whose background clients would otherwise take hours.
+ * @param {number[]} durations the ms on the screen before each moment; changed in place
+ * @param {import("./film.js").Film} film
+ */
+function condense(durations, film) {
+  const limit = (/** @type {number} */ from, /** @type {number} */ to, /** @type {number} */ most) => {
+    const [first, end] = [from, to].map((time) => upTo(film.moments, time, same));
+    const total = durations.slice(first, end).reduce((sum, ms) => sum + ms, 0);
+    if (total <= most) return;
+    for (let i = first; i < end; i++) durations[i] *= most / total;
+  };
+  const steps = [film.begins, ...film.notes.filter((n) => n.kind === "step").map((n) => n.at), film.ends];
+  for (let i = 1; i < steps.length; i++) limit(steps[i - 1], steps[i], SCENE);
+  limit(film.begins, film.firstFault ?? film.begins, LEAD);
 }
 
 export class Player {
@@ -44,8 +62,10 @@ export class Player {
   load(film, stops, pace, time) {
     this.moments = film.moments.length ? film.moments : [0];
     const between = (/** @type {number} */ from, /** @type {number} */ to) => Math.max(pace(to - from), TRIP * (to - from) / film.tripAt(from));
+    const durations = this.moments.map((t, i) => (i ? between(this.moments[i - 1], t) : 0));
+    if (film.unnarrated) condense(durations, film);
     let position = 0;
-    this.positions = this.moments.map((t, i) => position += i ? between(this.moments[i - 1], t) : 0);
+    this.positions = durations.map((ms) => position += ms);
     this.stops = stops;
     this.go(time);
   }

@@ -12,6 +12,15 @@ const PAPER = "Pre-vote and CheckQuorum are off, as in Figure 2 of the Raft pape
 /** A narration whose texts have at most this many characters is set in large type. */
 const SHORT = 120;
 
+/** A paragraph of the introduction of a scenario in the library (sim/scenarios/README.md). */
+const LABELED = /^(What happens|What to watch|Why it matters): (.*)/s;
+
+/** The labeled paragraphs of a scenario's first comment, as items of a description list. @param {Film} film */
+function labeledParagraphs({run}) {
+  const matches = (run.about || "").split("\n\n").map((paragraph) => LABELED.exec(paragraph)).filter((m) => m !== null);
+  return matches.map(([, label, text]) => el("div", {}, el("dt", {}, label), el("dd", {}, text)));
+}
+
 /** The time from which the user's actions have changed a scenario. @param {Film} film */
 function changedAt({request, freeFrom, notes}) {
   if (request.sandbox || request.seed) return Infinity;
@@ -35,6 +44,7 @@ export class Story {
     this.given.clear();
     this.changedAt = changedAt(film);
     $("answers").replaceChildren();
+    $("about").replaceChildren(...labeledParagraphs(film));
     $("story").classList.toggle("brief", !film.beats.length);
     $("story").classList.toggle("large", !film.manual && film.beats.length > 0 && film.beats.every((b) => b.text.length <= SHORT));
     $("rule").hidden = !rule;
@@ -61,6 +71,7 @@ export class Story {
     const {run, beats, request} = film, changed = time >= this.changedAt, over = time >= film.ends;
     const step = changed ? 0 : upTo(beats, time, (b) => b.at), beat = beats[step - 1], narrated = beats.length > 0 && !changed;
     setText($("tell"), changed ? stopped(film) : beat ? beat.text : request.sandbox && !run.protocol ? (request.paper ? PAPER : SANDBOX) : introduction(film));
+    $("about").hidden = changed || Boolean(beat);
     // A step's text describes one moment. At other moments it is dimmed.
     $("tell").classList.toggle("past", Boolean(beat) && time !== beat.at);
     this.open = beat?.answers && time === beat.at && !this.given.has(beat) ? beat : undefined;
@@ -103,6 +114,7 @@ function introduction({run, request}) {
   if (run.protocol && request.sandbox) return "Select a member or click a link to inject a fault. Rewind and act again to start another branch.";
   if (run.protocol && run.failure) return "The run ends at a failed check. Press ← to step back through the events that led to the failure.";
   if (request.seed) return run.failure ? "A check fails in this random run. A red mark on the timeline shows the failure, and playback stops there." : "This run has random settings, clients and faults.";
+  if (LABELED.test(run.about || "")) return "";
   return run.about ? `About this scenario: ${run.about.split("\n\n")[0].replaceAll("\n", " ")}` : run.title;
 }
 

@@ -146,10 +146,10 @@
  * @typedef {object} Tale
  * @property {string} name
  * @property {string} title
+ * @property {string} group
  * @property {number} [lesson]
- * @property {string} [rule]
- * @property {string} [group] of a scenario in the menu
- * @property {string} [label]
+ * @property {string} [summary] of a lesson
+ * @property {string} [lab] for which a lesson prepares
  */
 
 /**

@@ -77,12 +77,9 @@ export function workerSource(saved) {
   let started;
   const simulator = () => started ??= new Simulator(saved);
   const recorded = (/** @type {Request} */ request) => request.story === saved.first.story && Object.keys(request).length === 1;
+  setTimeout(simulator, 200); // loads while the user reads the home page or the first lesson
   return {
     tales: async () => saved.first.tales,
-    play: async (request) => {
-      if (!recorded(request)) return simulator().play(request);
-      setTimeout(simulator, 200); // the reader will want it
-      return saved.first.run;
-    },
+    play: async (request) => (recorded(request) ? saved.first.run : simulator().play(request)),
   };
 }
