@@ -77,7 +77,13 @@ type witness struct {
 //
 // A member with an empty log may disregard a lost disk's entries only as far as no listed member still knows them to
 // be committed. Otherwise a cluster whose disks were all wiped, one after another, would wait forever.
+//
+// A copy from before --force-new-cluster learns nothing from the forced cluster, whose commit index belongs to another
+// lineage. A healthy member gets the same Hello from a cluster that was forced on a copy of its disk, and must not stop.
 func (ck *nodeChecker) met(peer *Node) {
+	if ck.n.predatesForce() && !peer.predatesForce() {
+		return
+	}
 	disk := len(peer.checker.disks.lost)
 	i := slices.IndexFunc(ck.witnesses, func(w witness) bool { return w.peer == peer.id && w.disk == disk })
 	if i < 0 {

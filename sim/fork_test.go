@@ -43,6 +43,42 @@ func TestForkVerdicts(t *testing.T) {
 	}
 }
 
+// A sole voter starts on an old copy, and a member of the real cluster dials it before its election. That member's
+// commit index is evidence within one lineage, but not after a forced start has begun another. Within one lineage, the
+// copy is fenced, and the cluster of two waits for an operator.
+func TestSoleVoterOnOldCopy(t *testing.T) {
+	const steps = `nodes 1
+		expect leader 1
+		put x 1
+		wait 1s
+		clone 1
+		add 2
+		wait 2s
+		put x 2
+		%s
+		expect leader 1
+		wait 1s
+		add 3
+		wait 1s
+		expect caught-up 3
+		promote 3
+		expect voters 1 3
+		put x 3
+		wait 1s
+		restore 1 for 1ms
+		wait 500ms`
+	for step, fork := range map[string]bool{"stand-alone 1": true, "": false} {
+		s, err := ParseScenario(fmt.Sprintf(steps, step))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := Run(Options{Scenario: s})
+		if (r.Fork != "") != fork || r.Failure != nil && r.Failure.Class == Unsafe {
+			t.Errorf("with the step %q: fork %q; failure: %v", step, r.Fork, r.Failure)
+		}
+	}
+}
+
 // The manual states that one reverted disk can lose an acknowledged write (docs/reference/recovery-rules.md). Each case
 // loses the write only if its fault is injected.
 func TestOneRevertedDiskLosesWrite(t *testing.T) {
