@@ -307,6 +307,9 @@ grpc-check: ## h2spec and gRPC's interoperability tests, with and without TLS
 kubernetes: ## Kubernetes' control plane on three members that fail in turn (needs its binaries)
 	$(GO) test -count=1 -v ./internal/test/kubernetes
 
+patroni: ## Patroni and PostgreSQL through a migration, failures and the return to etcd (needs Debian 12 with postgresql-15 and python3-pip)
+	$(GO) test -count=1 -timeout 40m -v ./internal/test/patroni -patroni
+
 ##@ Benchmarks
 
 figures: ## measure the manual's figures that are older than the Go code (hours; resumes); FIGURES=wal,fsync selects; AGAIN=1 repeats current ones

@@ -579,6 +579,8 @@ var rules = map[string]rule{
 		"runs the checks as commands, and reads only their exit codes"},
 	"internal/test/migration": {nil,
 		"has only black-box tests"},
+	"internal/test/patroni": {nil,
+		"has only black-box tests"},
 	"internal/test/plan": {[]string{"internal/testbed/checkout", "internal/testbed/deterministic"},
 		"runs the steps of make test; it must compile in seconds, even while the code under test is broken"},
 	"internal/test/platforms": {nil,

@@ -75,6 +75,10 @@ var checks = []check{
 		needs: []need{linux, program("kube-apiserver"), program("kube-controller-manager"), program("kube-scheduler"), program("kubectl")},
 	},
 	{
+		name: "patroni", subject: api + ", tokens, migrate",
+		needs: []need{debian, {"postgresql-15", "command -v /usr/lib/postgresql/15/bin/postgres"}, {"python3-pip", "/usr/bin/python3 -m pip --version"}},
+	},
+	{
 		name: "durations", subject: "how a member stops, expires leases or handles a full disk",
 		command: "go test -p 1 -run '^$' -bench 'Stop|LeaseExpiry|FullDisk' -benchtime 8x ./server ./internal/test/{e2e,diskfaults}",
 	},
