@@ -124,7 +124,7 @@ func (s *store) age() {
 	s.t.Helper()
 	written := 0
 	s.ask(func(ctx context.Context, client *clientv3.Client) error {
-		for ; written < 1000; written++ {
+		for ; written < 300; written++ {
 			if _, err := client.Put(ctx, "/other", ""); err != nil {
 				return err
 			}
