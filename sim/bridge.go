@@ -29,7 +29,9 @@ func (bridge) Parse(text string, values map[string]string) (*Scenario, error) {
 }
 
 // Metrics returns a meter's measurements.
-func (bridge) Metrics(m *measure.Meter, now int64) *Metrics { return metricsOf(m, now) }
+func (bridge) Metrics(m *measure.Meter, now int64, failed bool) *Metrics {
+	return metricsOf(m, now, failed)
+}
 
 // Measure is [Measure] with another driver, which also returns the line at which a run failed.
 func (bridge) Measure(s *Scenario, do []string, run func(*Scenario) (Result, int)) Result {

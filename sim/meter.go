@@ -41,7 +41,7 @@ func (w *World) stopMeter() {
 		m.prober.stopped = true
 	}
 	m.countElections()
-	w.metrics, w.meter = metricsOf(&m.Meter, w.now), nil
+	w.metrics, w.meter = metricsOf(&m.Meter, w.now, w.failure != nil), nil
 }
 
 func (m *meter) noteMessage(frame []byte) {
@@ -105,14 +105,16 @@ func (m *meter) window(s *statement, name string, end bool) *measure.Window {
 	return w
 }
 
-// metricsOf returns a meter's measurements in their exported form.
-func metricsOf(m *measure.Meter, now int64) *Metrics {
+// metricsOf returns a meter's measurements in their exported form. failed says that a failure ends the measurements.
+func metricsOf(m *measure.Meter, now int64, failed bool) *Metrics {
 	metrics := &Metrics{Probes: Probes{Missing: "the scenario has no probes"}}
 	if p := m.Probes; p != nil {
 		metrics.Probes = Probes{Operation: p.Operation, Every: duration(p.Every), Gap: duration(p.Gap)}
 	}
 	for _, w := range m.Windows(now) {
-		metrics.Windows = append(metrics.Windows, windowOf(w))
+		window := windowOf(w)
+		window.Empty = failed && w.From == now
+		metrics.Windows = append(metrics.Windows, window)
 	}
 	for _, r := range m.Ended {
 		if r.OK {

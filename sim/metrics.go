@@ -47,6 +47,9 @@ type Probes struct {
 type Window struct {
 	Name     string
 	From, To time.Duration
+	// Empty is set if the run failed before any time had passed in the window. The window's zeros are
+	// then no measurements.
+	Empty bool `json:",omitempty"`
 	// Traffic covers all client requests except probes. Loads has one part for each "load" line
 	// with a request that ended in the window or was unanswered at its end.
 	Traffic
@@ -127,6 +130,9 @@ func (w *Window) Throughput() float64 {
 	return float64(w.Acknowledged) / w.Duration().Seconds()
 }
 
+// outagesKnown reports whether the probes had any time to find an outage.
+func (w *Window) outagesKnown() bool { return w.Probed && w.ProbedFor > 0 }
+
 // Unit is the unit of a [Figure].
 type Unit uint8
 
@@ -144,7 +150,7 @@ type Figure struct {
 	// Label describes the figure on the axis of a plot.
 	Label string
 	// Of returns the value, or false if the window has none: a latency needs an acknowledged
-	// request, and an outage needs probes.
+	// request, an outage needs time with probes, and an empty window has only its duration.
 	Of func(*Window) (float64, bool)
 }
 
@@ -173,10 +179,10 @@ var figures = []Figure{
 	latencyFigure("p99", "99th percentile of latency", func(w *Window) time.Duration { return w.P99 }),
 	latencyFigure("max", "maximum latency", func(w *Window) time.Duration { return w.Max }),
 	{figureProbed, UnitSeconds, "time probed", func(w *Window) (float64, bool) { return seconds(w.ProbedFor), w.Probed }},
-	{figureUnavailable, UnitSeconds, "time unavailable", func(w *Window) (float64, bool) { return seconds(w.Outages.Total()), w.Probed }},
-	{figureLongestOutage, UnitSeconds, "longest outage", func(w *Window) (float64, bool) { return seconds(w.Outages.Longest()), w.Probed }},
-	{"leaderless", UnitSeconds, "time without a leader", func(w *Window) (float64, bool) { return seconds(w.Leaderless), true }},
-	{"elections", UnitCount, "elections", func(w *Window) (float64, bool) { return float64(w.Elections), !w.ElectionsUnknown }},
+	{figureUnavailable, UnitSeconds, "time unavailable", func(w *Window) (float64, bool) { return seconds(w.Outages.Total()), w.outagesKnown() }},
+	{figureLongestOutage, UnitSeconds, "longest outage", func(w *Window) (float64, bool) { return seconds(w.Outages.Longest()), w.outagesKnown() }},
+	{"leaderless", UnitSeconds, "time without a leader", func(w *Window) (float64, bool) { return seconds(w.Leaderless), !w.Empty }},
+	{"elections", UnitCount, "elections", func(w *Window) (float64, bool) { return float64(w.Elections), !w.ElectionsUnknown && !w.Empty }},
 	countFigure("leaders", "leaders elected", func(w *Window) int64 { return w.Leaders }),
 	countFigure("messages", "messages", func(w *Window) int64 { return w.Messages }),
 	countFigure("message-bytes", "bytes of messages", func(w *Window) int64 { return w.MessageBytes }),
@@ -186,7 +192,7 @@ var figures = []Figure{
 }
 
 func countFigure(name, label string, of func(*Window) int64) Figure {
-	return Figure{name, UnitCount, label, func(w *Window) (float64, bool) { return float64(of(w)), true }}
+	return Figure{name, UnitCount, label, func(w *Window) (float64, bool) { return float64(of(w)), !w.Empty }}
 }
 
 func latencyFigure(name, label string, of func(*Window) time.Duration) Figure {

@@ -206,6 +206,7 @@ func (f *simFlags) run(c *cobra.Command) error {
 		if f.narrated && f.output == "json" { // the text output says so itself
 			noteSkippedClaims(c, f.ownSeed, f.seed, f.seed)
 		}
+		f.noteBuild(c)
 		if f.hunts(c) {
 			return f.guarded(c, f.hunt)
 		}
@@ -224,6 +225,7 @@ func (f *simFlags) run(c *cobra.Command) error {
 	if f.narrated {
 		noteSkippedClaims(c, f.ownSeed, first, last)
 	}
+	f.noteBuild(c)
 	return f.guarded(c, func(c *cobra.Command) error { return f.many(c, first, last) })
 }
 

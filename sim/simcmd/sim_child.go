@@ -24,7 +24,7 @@ func runChild(ctx context.Context, c *cobra.Command, binary string, line, args [
 	errorFile := filepath.Join(filepath.Dir(binary), "error")
 	run := exec.CommandContext(ctx, binary, slices.Concat([]string{errorFile}, line, []string{"--"}, args)...)
 	run.Args[0] = simflag.Program()
-	run.Env = append(run.Environ(), rebuild.CrashEnvironment())
+	run.Env = append(run.Environ(), rebuild.CrashEnvironment(), compilerVariable+"="+buildName())
 	run.Stdin, run.Stdout, run.Stderr = c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr()
 	run.Cancel, run.WaitDelay = func() error { return run.Process.Signal(os.Interrupt) }, 10*time.Second
 	err := run.Run()

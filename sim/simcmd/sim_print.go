@@ -27,12 +27,13 @@ type simJSON struct {
 	Virtual float64      `json:"simulated_seconds"`
 	Count   sim.Counters `json:"counters"`
 	Metrics any          `json:"metrics,omitempty"` // of a scenario
+	Build   string       `json:"build"`
 }
 
 func simRow(r *sim.Result) *simJSON {
 	j := &simJSON{
 		Seed: r.Seed, Hash: fmt.Sprintf("%016x", r.Hash), Verdict: r.Class.String(), Events: r.Events,
-		Virtual: float64(r.Virtual) / 1e6, Count: r.Count, Fork: r.Fork,
+		Virtual: float64(r.Virtual) / 1e6, Count: r.Count, Fork: r.Fork, Build: buildName(),
 	}
 	if r.Metrics != nil {
 		j.Metrics = sweep.MetricsJSON(r.Metrics)

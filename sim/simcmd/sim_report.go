@@ -46,6 +46,7 @@ func (f *simFlags) writeReport(r *sim.Result) (name string, err error) {
 	if err != nil {
 		return "", err
 	}
+	page.Facts = append(page.Facts, report.Fact{Name: "build", Value: buildName()})
 	if err := durable.MkdirAll(f.report, 0o755); err != nil {
 		return "", err
 	}

@@ -29,11 +29,13 @@ syncs. All times are simulated. sim/scenarios/README.md defines the figures.
 FILE is a scenario file, a scenario of the library, or one of the experiments in
 docs/lab/experiments.md:%s
 
-The text output has the medians over the seeds. CSV has one record for each run and
-window, and JSON one line for each run. The output is the same for any number of workers.
+The text output has the medians over the seeds, and with six seeds or more their 95%%
+confidence intervals. CSV has one record for each run and window, and JSON one line for
+each run. The output is the same for any number of workers.
 
-A failed run doesn't stop the sweep, and its measurements count up to the failure. The
-exit code is that of "holdfast sim" for the most severe failure, or 1 after an interrupt.`
+A failed run doesn't stop the sweep, and its measurements count up to the failure. It has
+no figures for a window in which no time had passed by then. The exit code is that of
+"holdfast sim" for the most severe failure, or 1 after an interrupt.`
 
 const sweepExample = `  holdfast sim sweep figure-16-top --report out
   holdfast sim sweep mine.txt --seeds 1..1000 -o csv --report out > mine.csv
@@ -151,6 +153,8 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 	if err != nil {
 		return cli.ExitWith(cli.ExitUsage, err)
 	}
+	g.Build = buildName()
+	f.noteBuild(c)
 	defer runtime.KeepAlive(steadyHeap(f.workers))
 	if s, err := sim.ParseScenario(f.text); err == nil && !f.hasProtocol() {
 		noteIgnoredLines(c, s)

@@ -83,3 +83,21 @@ func TestSweepMistakes(t *testing.T) {
 		}
 	}
 }
+
+// The build is in JSON, in reports and on standard error, but not in the text or CSV that scripts read.
+func TestOutputsNameTheBuild(t *testing.T) {
+	version, _ := cli.BuildVersion()
+	build := "holdfast " + version + " (commit "
+	for _, args := range []string{"--scenario FILE --report DIR", "--scenario FILE --seeds 1..1", "replay FILE", "replay FILE -o json",
+		"sweep FILE --seeds 1 --report DIR", "sweep FILE --seeds 1 -o csv", "sweep FILE --seeds 1 -o json"} {
+		out, errOut, err := runOn(t, "nodes 1\nclosing off\nput x 1", args)
+		if asJSON := strings.HasSuffix(args, "json"); err != nil || strings.Contains(out, build) != asJSON || strings.Contains(errOut, build) == asJSON {
+			t.Errorf("%s: %v\n%s\nstandard error:\n%s", args, err, out, errOut)
+		}
+		if _, file, ok := strings.Cut(strings.TrimSpace(errOut), "report: "); ok {
+			if html, err := os.ReadFile(file); !bytes.Contains(html, []byte(build)) {
+				t.Errorf("%s: the report lacks the build (%v)", args, err)
+			}
+		}
+	}
+}

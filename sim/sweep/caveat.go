@@ -63,6 +63,10 @@ func (o outcomes) labels() (list []string) {
 const omittedText = "Latencies omit failed requests (refused or timed out) and unanswered requests (in flight at the window's end; " +
 	"plots label 1% or more). Both are totals over the seeds. A median needs half of the requests."
 
+// failedRunsText explains the figures of a sweep with failed runs.
+const failedRunsText = "A failed run counts until its failure, so its times and counts can be too low. A run that failed before a window, " +
+	"or at its start, has no figures there. A median needs half of the runs."
+
 var latencyFigures = []string{"mean", "p50", "p90", "p99", "max"}
 
 func isLatency(figure string) bool { return slices.Contains(latencyFigures, figure) }
@@ -80,7 +84,18 @@ func (p *pointSummary) caveat(plot sim.Plot) string {
 	if p.failed > 0 {
 		parts = append(parts, fmt.Sprintf("%d of %d runs failed", p.failed, p.runs))
 	}
+	if n := p.runsIn(plot); n < p.runs {
+		parts = append(parts, fmt.Sprintf("%d of %d runs measured", n, p.runs))
+	}
 	return strings.Join(parts, ", ")
+}
+
+// runsIn returns the number of runs that a plot rests on.
+func (p *pointSummary) runsIn(plot sim.Plot) int {
+	if plot.Kind == sim.PlotLatency {
+		return len(p.sorted(plot.Window, "p50"))
+	}
+	return len(p.sorted(plot.Window, plot.Figure.Name))
 }
 
 func showsLatency(p sim.Plot) bool { return p.Kind == sim.PlotLatency || isLatency(p.Figure.Name) }
@@ -102,10 +117,7 @@ func (s *Summary) requestsOmitted(window string) bool {
 // addCaveats appends the columns that qualify the figures of a window's table.
 func (s *Summary) addCaveats(t *page.Table, window string, latency bool) *page.Table {
 	add := func(head string, cell func(outcomes) string) {
-		t.Head = append(t.Head, head)
-		for i := range t.Rows {
-			t.Rows[i] = append(t.Rows[i], cell(s.points[i].outcomes[window]))
-		}
+		s.addColumn(t, head, func(p *pointSummary) string { return cell(p.outcomes[window]) })
 	}
 	if latency {
 		add(failedHead, func(o outcomes) string { return o.cell(o.failed) })
@@ -122,10 +134,45 @@ func (s *Summary) addCaveats(t *page.Table, window string, latency bool) *page.T
 func (s *Summary) addFailedOutside(t *page.Table, window string) *page.Table {
 	outside := func(p pointSummary) int64 { return p.outcomes[sim.WholeRun].failed - p.outcomes[window].failed }
 	if slices.ContainsFunc(s.points, func(p pointSummary) bool { return outside(p) > 0 }) {
-		t.Head = append(t.Head, "failed outside the window")
-		for i, p := range s.points {
-			t.Rows[i] = append(t.Rows[i], fmt.Sprint(outside(p)))
-		}
+		s.addColumn(t, "failed outside the window", func(p *pointSummary) string { return fmt.Sprint(outside(*p)) })
 	}
 	return t
+}
+
+// addFailedRuns appends a column if any run failed.
+func (s *Summary) addFailedRuns(t *page.Table) *page.Table {
+	if s.Failed > 0 {
+		s.addColumn(t, "failed runs", func(p *pointSummary) string { return fmt.Sprint(p.failed) })
+	}
+	return t
+}
+
+// addRuns appends a column if some run lacks one of a table's figures.
+func (s *Summary) addRuns(t *page.Table, window string, figures []string) *page.Table {
+	if slices.ContainsFunc(s.points, func(p pointSummary) bool { return p.runsWith(window, figures) != fmt.Sprint(p.runs) }) {
+		s.addColumn(t, "runs measured", func(p *pointSummary) string { return p.runsWith(window, figures) })
+	}
+	return t
+}
+
+// runsWith says how many runs have the figures: the highest number, and then the exceptions, as in "9 (p50: 4, p99: 4)".
+func (p *pointSummary) runsWith(window string, figures []string) string {
+	most := 0
+	for _, f := range figures {
+		most = max(most, len(p.sorted(window, f)))
+	}
+	var fewer []string
+	for _, f := range figures {
+		if n := len(p.sorted(window, f)); n < most {
+			fewer = append(fewer, fmt.Sprintf("%s: %d", f, n))
+		}
+	}
+	return page.WithNote(fmt.Sprint(most), strings.Join(fewer, ", "))
+}
+
+func (s *Summary) addColumn(t *page.Table, head string, cell func(*pointSummary) string) {
+	t.Head = append(t.Head, head)
+	for i := range t.Rows {
+		t.Rows[i] = append(t.Rows[i], cell(&s.points[i]))
+	}
 }

@@ -2,6 +2,9 @@ package sweep
 
 import (
 	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -9,6 +12,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/web/page"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/flexibleraft"
 )
 
 // outage acknowledges a few fast puts, and then loses its quorum. With 500 ms, the later
@@ -124,6 +129,76 @@ func TestTimeLimitsAreShown(t *testing.T) {
 	for _, table := range s.tables() {
 		if i := slices.Index(table.Head, "runs at a time limit"); i < 0 || table.Rows[0][i] != "2" || table.Rows[1][i] != "0" {
 			t.Errorf("%s:\n%s", table.Title, table.Text())
+		}
+	}
+}
+
+// TestEmptyWindowHasNoFigures: a cluster that has no leader when the window begins must not look the best.
+func TestEmptyWindowHasNoFigures(t *testing.T) {
+	const text = "param before 1ms 2s\nelection 100ms\nprobe put\nclosing off\nplot median unavailable w\nwait $before\nmeasure w\nexpect leader within 0s\ncrash leader\nwait 1s"
+	for _, protocols := range [][]consensus.Protocol{nil, {flexibleraft.Protocol}} {
+		g := grid(t, text, nil, protocols...)
+		var asCSV, asJSON bytes.Buffer
+		s, writeCSV := NewSummary(g), g.CSV(&asCSV)
+		err := g.Run(t.Context(), Options{First: 1, Last: 1}, func(r *Run) error {
+			s.Add(r)
+			if r.Point > 0 {
+				return nil
+			}
+			r.Metrics.Windows = r.Metrics.Windows[1:]
+			return errors.Join(writeCSV(r), g.JSON(&asJSON)(r))
+		})
+		records, _ := csv.NewReader(&asCSV).ReadAll()
+		if err != nil || s.Failed != 1 || len(records) != 2 {
+			t.Fatalf("%v; %d runs failed; %q", err, s.Failed, records)
+		}
+		for i, head := range records[0] {
+			if zero := records[1][i] == "0"; zero != (head == "duration_seconds" || head == "probed_seconds") {
+				t.Errorf("CSV has %q for %s", records[1][i], head)
+			}
+		}
+		if line := asJSON.String(); strings.Count(line, ":0,")+strings.Count(line, ":0}") != 2 {
+			t.Errorf("JSON has other zeros than the duration and the time probed: %s", line)
+		}
+		for _, table := range s.tables() {
+			for i, head := range table.Head {
+				if i >= table.Left && !strings.Contains(head, "runs") && table.Rows[0][i] != none {
+					t.Errorf("%s has a value for %s:\n%s", table.Title, head, table.Text())
+				}
+			}
+		}
+		rows := s.draw(g.scenario.Plots[0])[0].(*page.Bars).Rows
+		if !math.IsNaN(rows[0].Values[0]) || !strings.Contains(rows[0].Label, "0 of 1 runs measured") || !(rows[1].Values[0] > 0) {
+			t.Errorf("%+v", rows)
+		}
+	}
+}
+
+// A window that ends at once, because its condition already holds, has measured 0.
+func TestInstantWindowOfPassedRun(t *testing.T) {
+	s := summarize(t, grid(t, "probe off\nclosing off\nexpect leader\nmeasure w\nwait until leader\nexpect leaderless w = 0s", nil), Options{First: 1, Last: 1})
+	if got := s.points[0].median("w", "leaderless"); got != 0 || s.Failed > 0 {
+		t.Errorf("the median is %v, and %d runs failed", got, s.Failed)
+	}
+}
+
+// TestSurvivorsAreCounted: the runs that reach a window don't stand for those that failed earlier.
+func TestSurvivorsAreCounted(t *testing.T) {
+	for survivors, want := range map[uint64]string{2: none, 3: "200 ms"} {
+		s := summarize(t, grid(t, "measure w\nwait 1s", nil), Options{First: 1, Last: 5, Measure: func(p Point, o sim.Options) sim.Result {
+			r := invented(p, o)
+			if o.Seed > survivors {
+				r.Failure = &sim.Failure{}
+				return r
+			}
+			r.Metrics.Windows = append(r.Metrics.Windows, r.Metrics.Windows[0])
+			r.Metrics.Windows[1].Name = "w"
+			return r
+		}})
+		table := s.medians("w")
+		median, measured := slices.Index(table.Head, "leaderless"), slices.Index(table.Head, "runs measured")
+		if row := table.Rows[0]; measured < 0 || row[median] != want || row[measured] != fmt.Sprint(survivors) {
+			t.Errorf("%d runs reach the window:\n%s", survivors, table.Text())
 		}
 	}
 }

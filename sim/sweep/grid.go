@@ -1,10 +1,12 @@
 package sweep
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
@@ -15,7 +17,10 @@ type Grid struct {
 	Params []sim.Param
 	// Points are the combinations. The last parameter varies fastest, after the protocol if there is one.
 	Points []Point
+	// Build names the program in JSON, reports and plots, because a seed gives the same run only within one build. It may be "".
+	Build string
 
+	wordsFor  map[string]string    // the comments of the "param" lines, by parameter
 	protocols []consensus.Protocol // if any, the first parameter selects one of them
 	text      string
 	scenario  *sim.Scenario // with the first combination
@@ -44,7 +49,7 @@ func NewProtocolGrid(text string, values map[string][]string, protocols []consen
 		}
 		firsts[name] = list[0]
 	}
-	g := &Grid{Points: []Point{nil}, protocols: protocols, text: text}
+	g := &Grid{Points: []Point{nil}, protocols: protocols, text: text, wordsFor: paramComments(text)}
 	s, err := g.parseWith(firsts)
 	if err != nil {
 		return nil, err
@@ -127,8 +132,22 @@ func (g *Grid) label(p Point, except string) string {
 		case i == 0 && len(g.protocols) > 0:
 			parts = append(parts, p[i])
 		default:
-			parts = append(parts, param.Name+" "+p[i])
+			parts = append(parts, g.inWords(param.Name)+" "+p[i])
 		}
 	}
 	return strings.Join(parts, ", ")
 }
+
+// commentedParam matches a "param" line whose comment is short enough for an axis or a legend.
+var commentedParam = lazy.Regexp(`(?m)^[ \t]*param[ \t]+(\w+).*?[ \t]#[ \t]*(\S.{0,39}?)[ \t\r]*$`)
+
+func paramComments(text string) map[string]string {
+	comments := map[string]string{}
+	for _, m := range commentedParam.FindAllStringSubmatch(text, -1) {
+		comments[m[1]] = m[2]
+	}
+	return comments
+}
+
+// inWords returns a parameter's name for a plot.
+func (g *Grid) inWords(param string) string { return cmp.Or(g.wordsFor[param], param) }

@@ -37,10 +37,10 @@ func MetricsJSON(m *sim.Metrics) any {
 		o["start_seconds"] = seconds(w.From)
 		members, loads := object{}, []object{}
 		for _, member := range w.Members {
-			members[strconv.Itoa(member.Member)] = seconds(member.Outages.Total())
+			members[strconv.Itoa(member.Member)] = orNull(unavailableOn(w, member.Member))
 		}
 		for _, l := range w.Loads {
-			load := figuresJSON(&sim.Window{From: w.From, To: w.To, Traffic: l.Traffic}, named(trafficFigures...))
+			load := figuresJSON(&sim.Window{From: w.From, To: w.To, Empty: w.Empty, Traffic: l.Traffic}, named(trafficFigures...))
 			load["load"], loads = l.Load, append(loads, load)
 		}
 		o["unavailable_seconds_by_member"], o["loads"], windows[w.Name] = members, loads, o
@@ -59,12 +59,21 @@ func named(names ...string) []sim.Figure {
 func figuresJSON(w *sim.Window, figures []sim.Figure) map[string]any {
 	o := map[string]any{}
 	for _, f := range figures {
-		o[column(f)] = nil
-		if v, ok := f.Of(w); ok {
-			o[column(f)] = v
-		}
+		o[column(f)] = orNull(f.Of(w))
 	}
 	return o
+}
+
+func orNull(v float64, ok bool) any {
+	if !ok {
+		return nil
+	}
+	return v
+}
+
+// unavailableOn is the figure "unavailable" of one member.
+func unavailableOn(w *sim.Window, member int) (float64, bool) {
+	return named("unavailable")[0].Of(new(ofMember(*w, member)))
 }
 
 // JSON returns a function that writes a run as one line of JSON.
@@ -80,7 +89,8 @@ func (g *Grid) JSON(w io.Writer) func(*Run) error {
 			Reason  string            `json:"reason,omitempty"`
 			Fork    string            `json:"unavoidable_fork,omitempty"`
 			Metrics any               `json:"metrics"`
-		}{Params: g.values(g.Points[r.Point]), Seed: r.Seed, Hash: fmt.Sprintf("%016x", r.Hash), Verdict: r.Class.String(), Fork: r.Fork, Metrics: MetricsJSON(r.Metrics)}
+			Build   string            `json:"build,omitempty"`
+		}{Params: g.values(g.Points[r.Point]), Seed: r.Seed, Hash: fmt.Sprintf("%016x", r.Hash), Verdict: r.Class.String(), Fork: r.Fork, Metrics: MetricsJSON(r.Metrics), Build: g.Build}
 		if r.Failure != nil {
 			line.Check, line.Reason = r.Failure.Check, r.Failure.Text
 		}
@@ -146,9 +156,9 @@ func (g *Grid) record(r *Run, w *sim.Window) []string {
 		return list
 	}
 	members := make([]string, g.members)
-	for _, m := range w.Members {
-		if m.Member <= g.members {
-			members[m.Member-1] = number(seconds(m.Outages.Total()))
+	for i := range members {
+		if v, ok := unavailableOn(w, i+1); ok {
+			members[i] = number(v)
 		}
 	}
 	probes := r.Metrics.Probes.Operation

@@ -33,6 +33,9 @@ func (s *Summary) page(name, command string) *page.Page {
 	scenario := s.grid.scenario
 	intro := fmt.Sprintf("Runs: %d, of which %d failed. All times are simulated.\n%s\n%s\nCommand: %s",
 		s.Runs, s.Failed, strings.ReplaceAll(scenario.About, "\n", " "), strings.Join(s.remarks(), "\n"), command)
+	if s.grid.Build != "" {
+		intro += "\nBuild: " + s.grid.Build
+	}
 	if len(s.points) > plottedMax {
 		intro += fmt.Sprintf("\nPlots with a curve or a bar for each combination show the first %d of %d; the tables have all.", plottedMax, len(s.points))
 	}
@@ -42,7 +45,7 @@ func (s *Summary) page(name, command string) *page.Page {
 			p.Parts = append(p.Parts, s.draw(plot)...)
 		}
 	}
-	for _, t := range s.tables() {
+	for _, t := range append(s.tables(), s.intervalTables()...) {
 		p.Parts = append(p.Parts, t)
 	}
 	for _, plot := range s.defaultPlots() {
@@ -87,39 +90,54 @@ func (s *Summary) defaultPlots() (list []sim.Plot) {
 	return list
 }
 
-func (s *Summary) draw(p sim.Plot) []page.Part {
-	seeds := fmt.Sprintf("Simulated; seeds per combination: %d.", s.points[len(s.points)-1].runs)
-	more := ""
-	if showsLatency(p) && s.requestsOmitted(p.Window) {
-		more = " " + omittedText
+// note is the text below a plot's title. A plot is also saved as a file, so the note names the build.
+func (s *Summary) note(sentences ...string) string {
+	source := "Simulated"
+	if s.grid.Build != "" {
+		source += " by " + s.grid.Build
 	}
-	title := capital(p.Figure.Label) + " (window " + p.Window + ")"
+	sentences = slices.Insert(sentences, 0, fmt.Sprintf("%s; seeds per combination: %d.", source, s.seeds()))
+	return strings.TrimSpace(strings.Join(sentences, " "))
+}
+
+// during names a window in a title.
+func during(window string) string {
+	if window == sim.WholeRun {
+		return " in the whole run"
+	}
+	return " in the window “" + window + "”"
+}
+
+func (s *Summary) draw(p sim.Plot) []page.Part {
+	omitted := ""
+	if showsLatency(p) && s.requestsOmitted(p.Window) {
+		omitted = omittedText
+	}
+	title := capital(p.Figure.Label) + during(p.Window)
 	axis := axisOf(p.Figure.Unit, p.Figure.Label, p.Log)
 	switch p.Kind {
 	case sim.PlotDistribution:
-		return s.curves(p, page.Lines{Title: title, Note: seeds + more, X: axis, Y: percentAxis("runs, cumulative")},
+		return s.curves(p, page.Lines{Title: title, Note: s.note(omitted), X: axis, Y: percentAxis("share of the measured runs, cumulative")},
 			func(ps *pointSummary) []page.Point { return cumulative(ps.sorted(p.Window, p.Figure.Name)) })
 	case sim.PlotLatency:
-		return s.curves(p, page.Lines{Title: "Latency (window " + p.Window + ")", Note: seeds + " A curve ends at the 99.9th percentile of the acknowledged requests.",
-			X: axisOf(sim.UnitSeconds, "latency", p.Log), Y: percentAxis("all requests, cumulative")},
+		return s.curves(p, page.Lines{Title: "Latency" + during(p.Window), Note: s.note("A curve ends at the 99.9th percentile of the acknowledged requests."),
+			X: axisOf(sim.UnitSeconds, "latency", p.Log), Y: percentAxis("share of all requests, cumulative")},
 			func(ps *pointSummary) []page.Point { return ps.latencyCurve(p.Window) })
 	case sim.PlotTimeline:
-		plot := page.Lines{Title: "Throughput over time", Note: seeds + " The curves are means.", X: axisOf(sim.UnitSeconds, "time", false), Y: axis}
+		plot := page.Lines{Title: "Throughput over time", Note: s.note("The curves are means."), X: axisOf(sim.UnitSeconds, "simulated time", false), Y: axis}
 		if p.Figure.Name != "throughput" {
-			plot.Title, plot.Y = "Unavailability over time", percentAxis("runs in which no member serves")
+			plot.Title, plot.Y = "Unavailability over time", percentAxis("share of the runs in which no member serves")
 		}
 		return s.curves(p, plot, func(ps *pointSummary) []page.Point { return ps.timeline.curve(p.Figure.Name == "throughput") })
 	}
+	note := s.note(s.errorBarText(), omitted)
 	if x, series, ok := s.against(p); ok {
-		return split(page.Lines{Title: title, Note: seeds + " The points are medians over the seeds." + more, X: x, Y: axis}, series)
+		return split(page.Lines{Title: title, Note: note, X: x, Y: axis}, series)
 	}
-	bars := &page.Bars{Title: title, Note: seeds + " Medians, with lines from the 5th to the 95th percentile." + more, Axis: axis, Series: []string{""}}
+	bars := &page.Bars{Title: title, Note: note, Axis: axis, Series: []string{""}}
 	for i := range min(len(s.points), plottedMax) {
-		row := page.Row{Label: s.labelOf(i, p), Values: []float64{s.points[i].median(p.Window, p.Figure.Name)}}
-		if v := s.points[i].sorted(p.Window, p.Figure.Name); !math.IsNaN(row.Values[0]) {
-			row.Low, row.High = percentile(v, 5), percentile(v, 95)
-		}
-		bars.Rows = append(bars.Rows, row)
+		median, bar := s.points[i].median(p.Window, p.Figure.Name), s.errorBar(i, p)
+		bars.Rows = append(bars.Rows, page.Row{Label: s.labelOf(i, p), Values: []float64{median}, Low: bar.low, High: bar.high})
 	}
 	return []page.Part{bars}
 }
@@ -163,12 +181,13 @@ func (s *Summary) against(p sim.Plot) (x page.Axis, series []page.Series, ok boo
 		if k < 0 {
 			k, series = len(series), append(series, page.Series{Name: name})
 		}
-		series[k].Points = append(series[k].Points, page.Point{X: v, Y: s.points[i].median(p.Window, p.Figure.Name), Note: s.points[i].caveat(p)})
+		median, bar := s.points[i].median(p.Window, p.Figure.Name), s.errorBar(i, p)
+		series[k].Points = append(series[k].Points, page.Point{X: v, Y: median, Low: bar.low, High: bar.high, Note: s.points[i].caveat(p)})
 	}
 	for _, o := range series {
 		slices.SortFunc(o.Points, func(a, b page.Point) int { return cmp.Compare(a.X, b.X) })
 	}
-	return axisOf(unit, p.By, low > 0 && high >= 20*low), series, true
+	return axisOf(unit, s.grid.inWords(p.By), low > 0 && high >= 20*low), series, true
 }
 
 // quantity reads a parameter's value as a number, a rate or a duration.
@@ -214,6 +233,9 @@ func (p *pointSummary) latencyCurve(window string) (points []page.Point) {
 }
 
 func axisOf(u sim.Unit, name string, log bool) page.Axis {
+	if log {
+		name += " (logarithmic scale)"
+	}
 	return page.Axis{Name: name, Log: log, Write: func(v float64) string { return format(u, v) }}
 }
 

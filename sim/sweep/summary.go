@@ -13,7 +13,8 @@ import (
 )
 
 // Summary collects the runs of a grid for tables and plots. Failed runs count too, as far as they
-// got: leaving them out would hide the worst cases.
+// got: leaving them out would hide the worst cases. A run that failed before a window, or at its start,
+// has no figures there, so tables and plots say how many runs a figure rests on.
 type Summary struct {
 	Runs, Failed int
 
@@ -29,6 +30,7 @@ type pointSummary struct {
 	samples   map[[2]string][]float64
 	latencies map[string]*hdr.Histogram // of all requests, µs, by window
 	outcomes  map[string]outcomes       // by window
+	passed    map[string]int            // runs without a failure, by the windows that they had
 	timeline  timeline
 }
 
@@ -36,7 +38,7 @@ type pointSummary struct {
 func NewSummary(g *Grid) *Summary {
 	s := &Summary{grid: g, points: make([]pointSummary, len(g.Points))}
 	for i := range s.points {
-		s.points[i] = pointSummary{samples: map[[2]string][]float64{}, latencies: map[string]*hdr.Histogram{}, outcomes: map[string]outcomes{}}
+		s.points[i] = pointSummary{samples: map[[2]string][]float64{}, latencies: map[string]*hdr.Histogram{}, outcomes: map[string]outcomes{}, passed: map[string]int{}}
 	}
 	return s
 }
@@ -55,6 +57,9 @@ func (s *Summary) Add(r *Run) {
 		w := &r.Metrics.Windows[i]
 		if !slices.Contains(s.windows, w.Name) {
 			s.windows = append(s.windows, w.Name)
+		}
+		if r.Failure == nil {
+			p.passed[w.Name]++
 		}
 		p.addFigures(w)
 		p.outcomes[w.Name] = p.outcomes[w.Name].with(w)
@@ -81,7 +86,9 @@ func (p *pointSummary) addFigures(w *sim.Window) {
 		}
 	}
 	for _, m := range w.Members {
-		add(memberFigure(m.Member), seconds(m.Outages.Total()))
+		if v, ok := unavailableOn(w, m.Member); ok {
+			add(memberFigure(m.Member), v)
+		}
 	}
 }
 
@@ -107,14 +114,22 @@ func (p *pointSummary) sorted(window, figure string) []float64 {
 	return values
 }
 
-// median is NaN if most runs with the window have no value, and for a latency if most requests
-// were not acknowledged: the few acknowledged requests would misrepresent the others.
+// representative reports whether a figure's values can stand for the point. They can't if most runs have no
+// value, or for a latency if most requests were not acknowledged: the few would misrepresent the others. A run
+// that failed before the window counts as one without a value; a run that passed and skipped the window doesn't count.
+func (p *pointSummary) representative(window, figure string) bool {
+	if isLatency(figure) && p.outcomes[window].omittedShare() > 0.5 {
+		return false
+	}
+	return 2*len(p.sorted(window, figure)) >= p.passed[window]+p.failed
+}
+
+// median is NaN unless the values are representative.
 func (p *pointSummary) median(window, figure string) float64 {
-	values := p.sorted(window, figure)
-	if 2*len(values) < len(p.samples[[2]string{window, "duration"}]) || isLatency(figure) && p.outcomes[window].omittedShare() > 0.5 {
+	if !p.representative(window, figure) {
 		return math.NaN()
 	}
-	return percentile(values, 50)
+	return percentile(p.sorted(window, figure), 50)
 }
 
 // percentile uses the nearest rank; NaN without values.
@@ -164,13 +179,22 @@ func (s *Summary) highest(window, figure string) float64 {
 	return percentile(highs, 100)
 }
 
+// idle reports whether no run had a request in a window.
+func (s *Summary) idle(window string) bool {
+	return !s.anyOutcome(window, func(o outcomes) bool { return o.total() > 0 })
+}
+
+// mainFigures are those of a window's table of medians.
+func (s *Summary) mainFigures(window string) []sim.Figure {
+	figures := named("throughput", "p50", "p99", "unavailable", "leaderless", "elections", "messages", "fsyncs")
+	return slices.DeleteFunc(figures, func(f sim.Figure) bool {
+		return math.IsNaN(s.highest(window, f.Name)) || s.idle(window) && f.Name == "throughput"
+	})
+}
+
 // medians is the table of a window's main figures.
 func (s *Summary) medians(window string) *page.Table {
-	figures := named("throughput", "p50", "p99", "unavailable", "leaderless", "elections", "messages", "fsyncs")
-	idle := s.highest(window, "acknowledged")+s.highest(window, "failed")+s.highest(window, "unanswered") == 0
-	figures = slices.DeleteFunc(figures, func(f sim.Figure) bool {
-		return math.IsNaN(s.highest(window, f.Name)) || idle && f.Name == "throughput"
-	})
+	figures := s.mainFigures(window)
 	head := []string{"runs", "failed runs"}
 	for _, f := range figures {
 		head = append(head, f.Name)
@@ -182,7 +206,9 @@ func (s *Summary) medians(window string) *page.Table {
 		}
 		return cells
 	})
-	return s.addFailedOutside(s.addCaveats(t, window, !idle), window)
+	s.addCaveats(t, window, !s.idle(window))
+	s.addFailedOutside(t, window)
+	return s.addRuns(t, window, head[2:])
 }
 
 // members is the table of each member's unavailability; nil if no member had an outage.
@@ -196,12 +222,13 @@ func (s *Summary) members(window string) *page.Table {
 	if !outage {
 		return nil
 	}
-	return s.table("Window "+window+": time unavailable per member, medians", head, func(p *pointSummary) (cells []string) {
+	t := s.table("Window "+window+": time unavailable per member, medians", head, func(p *pointSummary) (cells []string) {
 		for _, member := range head {
 			cells = append(cells, cell(sim.UnitSeconds, p.median(window, member)))
 		}
 		return cells
 	})
+	return s.addRuns(s.addFailedRuns(t), window, head)
 }
 
 // spread is the table of one figure's distribution.
@@ -215,7 +242,12 @@ func (s *Summary) spread(window string, f sim.Figure) *page.Table {
 		}
 		return cells
 	})
-	return s.addCaveats(t, window, isLatency(f.Name))
+	return s.addFailedRuns(s.addCaveats(t, window, isLatency(f.Name)))
+}
+
+// hasSpread reports whether the table of its figure's distribution accompanies a plot.
+func hasSpread(p sim.Plot) bool {
+	return p.Kind == sim.PlotDistribution || p.Kind == sim.PlotMedians && p.By == ""
 }
 
 // shown lists the windows of the tables and the default plots: the named ones, or else the whole run.
@@ -235,7 +267,7 @@ func (s *Summary) tables() (list []*page.Table) {
 		}
 	}
 	for _, p := range s.grid.scenario.Plots {
-		if p.Kind == sim.PlotDistribution || p.Kind == sim.PlotMedians && p.By == "" {
+		if hasSpread(p) {
 			list = append(list, s.spread(p.Window, p.Figure))
 		}
 	}
@@ -245,7 +277,7 @@ func (s *Summary) tables() (list []*page.Table) {
 // Text returns the tables for a terminal.
 func (s *Summary) Text() string {
 	var b strings.Builder
-	for _, t := range s.tables() {
+	for _, t := range append(s.tables(), s.intervalTables()...) {
 		fmt.Fprintf(&b, "%s\n%s\n", t.Title, t.Text())
 	}
 	for _, text := range s.remarks() {
@@ -255,9 +287,12 @@ func (s *Summary) Text() string {
 }
 
 // remarks are the sentences that accompany the tables.
-func (s *Summary) remarks() []string {
+func (s *Summary) remarks() (list []string) {
 	if slices.ContainsFunc(s.windows, s.requestsOmitted) {
-		return append([]string{omittedText}, s.probes...)
+		list = append(list, omittedText)
 	}
-	return s.probes
+	if s.Failed > 0 {
+		list = append(list, failedRunsText)
+	}
+	return append(list, s.probes...)
 }

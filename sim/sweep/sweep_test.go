@@ -119,7 +119,7 @@ func TestRunStops(t *testing.T) {
 // invented gives seed N a run of 10 s with N × 100 ms without a leader, an outage from 4 s to 6 s
 // if N is even, and one response of N ms in each 10 ms.
 func invented(_ Point, o sim.Options) sim.Result {
-	w := sim.Window{Name: sim.WholeRun, To: 10 * time.Second, Leaderless: time.Duration(o.Seed) * 100 * time.Millisecond, Probed: true}
+	w := sim.Window{Name: sim.WholeRun, To: 10 * time.Second, Leaderless: time.Duration(o.Seed) * 100 * time.Millisecond, Probed: true, ProbedFor: 10 * time.Second}
 	if o.Seed%2 == 0 {
 		w.Outages = sim.Outages{{From: 4 * time.Second, To: 6 * time.Second}}
 	}
@@ -166,7 +166,7 @@ func TestReport(t *testing.T) {
 	g := grid(t, "# <b>Title</b>\nparam a 4 1 2\nparam b x y z\nplot median leaderless by a\nplot median leaderless by b\nput $a $b", nil)
 	s := summarize(t, g, Options{First: 1, Last: 2, Measure: invented})
 	parts := s.page("mine", "").Parts
-	if lines, ok := parts[1].(*page.Lines); !ok || len(lines.Series) != 3 || lines.Series[0].Name != "b x" || lines.Series[0].Points[2] != (page.Point{X: 4, Y: 0.1}) {
+	if lines, ok := parts[1].(*page.Lines); !ok || len(lines.Series) != 3 || lines.Series[0].Name != "b x" || lines.Series[0].Points[2] != (page.Point{X: 4, Y: 0.1, Low: 0.1, High: 0.2}) {
 		t.Errorf("%+v", parts[1])
 	}
 	if bars, ok := parts[2].(*page.Bars); !ok || len(bars.Rows) != 9 {

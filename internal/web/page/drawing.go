@@ -16,6 +16,7 @@ type drawing struct {
 	Grid         []segment
 	Bars         []segment
 	Curves       []segment
+	ErrorBars    []segment // of curves
 	Spreads      []segment
 	References   []segment
 	Marks        []mark

@@ -17,7 +17,7 @@ const evil = `</style></title><script>alert("1")</script>' onload='x`
 
 func samplePage() *Page {
 	lines := &Lines{Title: "Latency " + evil, Note: evil, X: Counts("puts/s" + evil), Y: Durations(evil), Series: []Series{
-		{"p50" + evil, []Point{{1000, 2e5, ""}, {2000, 3e5, ""}, {3000, math.NaN(), evil}, {4000, 5e6, ""}}}, {"p99", []Point{{1000, 2e6, ""}}},
+		{"p50" + evil, []Point{{X: 1000, Y: 2e5}, {X: 2000, Y: 3e5}, {X: 3000, Y: math.NaN(), Note: evil}, {X: 4000, Y: 5e6}}}, {"p99", []Point{{X: 1000, Y: 2e6}}},
 	}}
 	bars := &Bars{Title: "Speed", Axis: Counts("a second"), Series: []string{""}, Rows: []Row{{evil, []float64{1200}, 1000, 1500}, {"b", []float64{math.NaN()}, 0, 0}}}
 	marks := &Bars{Title: "Times", Axis: Durations(""), Series: []string{"p50", evil}, Rows: []Row{{"a", []float64{1e5, 2e7}, 0, 0}}}

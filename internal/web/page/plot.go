@@ -24,6 +24,8 @@ type Series struct {
 // Point is one measurement.
 type Point struct {
 	X, Y float64
+	// Low and High are the ends of an error bar along Y; equal: none.
+	Low, High float64
 	// Note is written beside the point, or at the top of the plot if the point has no Y.
 	Note string
 }
@@ -71,6 +73,9 @@ func (l *Lines) draw() *drawing {
 	for _, s := range l.Series {
 		for _, p := range s.Points {
 			xs, ys = append(xs, p.X), append(ys, p.Y)
+			if p.High > p.Low {
+				ys = append(ys, p.Low, p.High)
+			}
 		}
 	}
 	x, y := newScale(l.X, xs), newScale(l.Y, ys)
@@ -129,8 +134,18 @@ func (d *drawing) curve(series int, s Series, x, y scale) {
 		if last != nil {
 			d.Curves = append(d.Curves, segment{last.X, m.X, last.Y, m.Y, series})
 		}
+		if p.High > p.Low {
+			d.errorBar(*m, down(y, p.Low), down(y, p.High))
+		}
 		d.Marks, last = append(d.Marks, *m), m
 	}
+}
+
+// errorBar draws a vertical line through a mark, with a cap at each end.
+func (d *drawing) errorBar(m mark, low, high int) {
+	const half = 0.8 // of a cap's width
+	d.ErrorBars = append(d.ErrorBars, segment{m.X, m.X, low, high, m.Series},
+		segment{m.X - half, m.X + half, low, low, m.Series}, segment{m.X - half, m.X + half, high, high, m.Series})
 }
 
 func (b *Bars) draw() *drawing {
@@ -163,7 +178,8 @@ func (b *Bars) draw() *drawing {
 		} else {
 			d.marks(b.Series, r, s, y)
 		}
-		if low, ok := s.at(r.Low); ok && r.High > r.Low {
+		if r.High > r.Low && r.High > 0 {
+			low, _ := s.at(r.Low) // the start of a logarithmic axis stands for 0
 			high, _ := s.at(r.High)
 			d.Spreads = append(d.Spreads, segment{percent(100 * low), percent(100 * high), y, y, 0})
 		}

@@ -86,7 +86,7 @@ const (
 var Shared = script.Bridge.(interface {
 	Parse(text string, values map[string]string) (*sim.Scenario, error)
 	Script(s *sim.Scenario, do []string) (*script.Script, error)
-	Metrics(m *measure.Meter, now int64) *sim.Metrics
+	Metrics(m *measure.Meter, now int64, failed bool) *sim.Metrics
 	Measure(s *sim.Scenario, do []string, run func(*sim.Scenario) (sim.Result, int)) sim.Result
 })
 
@@ -263,7 +263,7 @@ func (w *World) counters() sim.Counters {
 
 func (w *World) stopMeter() {
 	if w.metrics == nil && !w.setup.Random {
-		w.metrics = Shared.Metrics(&w.meter, w.now)
+		w.metrics = Shared.Metrics(&w.meter, w.now, w.failure != nil)
 		for i := range w.metrics.Windows {
 			w.metrics.Windows[i].ElectionsUnknown = !w.hasViews
 		}
