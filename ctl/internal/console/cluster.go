@@ -45,6 +45,7 @@ type session struct {
 const (
 	accessMaxAge   = 30 * time.Second // etcd writes a log entry for each query of a user or role
 	overviewMaxAge = time.Second      // several pages share a survey
+	healthMaxAge   = 4 * time.Second  // every view asks, so this bounds the cost of any number of open pages
 	reconnectMax   = 2 * time.Second  // gRPC's default is two minutes
 )
 
@@ -114,11 +115,11 @@ func (c *cluster) run(ctx context.Context, do call, q *request) (any, error) {
 	return do(ctx, s, q)
 }
 
-// survey returns the diagnosis of "holdfast status".
-func (c *cluster) survey() admin.Overview {
+// survey returns the diagnosis of "holdfast status", which may be up to maxAge old.
+func (c *cluster) survey(maxAge time.Duration) admin.Overview {
 	c.surveying.Lock()
 	defer c.surveying.Unlock()
-	if time.Since(c.surveyed) > overviewMaxAge {
+	if time.Since(c.surveyed) > maxAge {
 		c.overview = c.monitor.Survey(c.lifetime)
 		c.surveyed = time.Now()
 	}

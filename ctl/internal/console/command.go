@@ -77,7 +77,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	} else if err != nil {
 		// Without a quorum a login fails, and the cluster view is needed most.
 		responds := func(m admin.MemberOverview) bool { return m.Responds }
-		if errors.As(err, new(*conn.LoginError)) || !slices.ContainsFunc(s.cluster.survey().Members, responds) {
+		if errors.As(err, new(*conn.LoginError)) || !slices.ContainsFunc(s.cluster.survey(overviewMaxAge).Members, responds) {
 			return err
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "Keys are unavailable; the page shows the state of the members: %s\n", cli.Visible(err.Error()))

@@ -28,7 +28,7 @@ const (
 	kindDenied      = "denied"      // the user or the console lacks the permission
 	kindRevision    = "revision"    // the revision is compacted, or in the future
 	kindConflict    = "conflict"    // keys changed after the user saw them; the text says what was written
-	kindSteps       = "steps"       // a rollback needs several transactions; nothing was written
+	kindSteps       = "steps"       // a rollback or an import needs several transactions; nothing was written
 	kindUnavailable = "unavailable" // a temporary failure; the page repeats a read
 	kindUnknown     = "unknown"     // a write may or may not have been applied
 	kindUnsupported = "unsupported" // the server lacks the operation

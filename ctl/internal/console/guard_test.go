@@ -97,7 +97,8 @@ func TestReadOnly(t *testing.T) {
 	old := put(t, client, "a/", "1")
 	seen := put(t, client, "a/", "2")
 	s := startConsole(t, true, endpoint)
-	q := fields{"key": "a/", "seen": seen, "revision": old, "since": old, "value": value{"3", formText}, "lease": leaseText(int64(leased))}
+	q := fields{"key": "a/", "seen": seen, "revision": old, "since": old, "value": value{"3", formText}, "lease": leaseText(int64(leased)),
+		"format": "json", "name": "new.yaml", "content": []byte("k: v")}
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(reads)), slices.Sorted(maps.Keys(writes))) {
 		if writes[name] != nil {
 			wantFailure(t, s, name, q, kindDenied, "--read-only")

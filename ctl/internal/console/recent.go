@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,8 +16,10 @@ import (
 
 // The limits of the list of recent changes.
 const (
-	recentRevisions      = 200 // that are replayed
-	recentKeysMax        = 10
+	recentRevisions      = 200      // that are replayed
+	recentRevisionsMax   = 5000     // that are replayed if keys with leases leave the list short
+	recentKeysMax        = 10       // rows for keys without a lease
+	recentFoldsMax       = 3        // rows for keys with leases
 	recentPerRevisionMax = 3        // so that one import doesn't displace all other changes
 	replayBytesMax       = 16 << 20 // that one watch reads
 )
@@ -28,6 +31,12 @@ type recentChange struct {
 	Revision int64  `json:"revision"`
 	Value    string `json:"value"`  // an excerpt
 	Others   int    `json:"others"` // further keys that the revision changed; a lower bound if the list is partial
+	// Fold is set for a key with a lease. The row then stands for all such keys of this folder, which changed in
+	// Repeats further revisions.
+	Fold    key `json:"fold"`
+	Repeats int `json:"repeats"`
+
+	leased bool
 }
 
 type recentChanges struct {
@@ -48,14 +57,34 @@ func recent(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	changes, err := c.replayLatest(ctx, parts, q.Since, until, recentRevisions)
+	if err != nil {
+		return nil, err
+	}
+	edits, folds := countRows(changes.Changes)
+	if folds == 0 || edits == recentKeysMax || changes.Partial || until-max(q.Since, 1) <= recentRevisions {
+		return changes, nil
+	}
+	if more, err := c.replayLatest(ctx, parts, q.Since, until, recentRevisionsMax); err == nil && !more.Partial {
+		return more, nil
+	}
+	return changes, nil
+}
+
+// replayLatest lists the changes after revision since, in at most so many revisions up to until.
+func (c *session) replayLatest(ctx context.Context, parts spans, since, until, revisions int64) (_ recentChanges, err error) {
 	r := &replay{session: c, parts: parts, until: until, byRevision: map[int64][]recentChange{}}
 	const firstChange = 2 // revision 1 is the empty store
-	for from := max(firstChange, q.Since+1, until-recentRevisions+1); from <= until; {
+	for from := max(firstChange, since+1, until-revisions+1); from <= until; {
 		if from, err = r.watch(ctx, from); err != nil {
-			return nil, err
+			return recentChanges{}, err
 		}
 	}
-	return recentChanges{r.newest(), until, r.partial}, nil
+	changes := r.inOrder()
+	if err := c.markLeasedDeletions(ctx, changes); err != nil {
+		return recentChanges{}, err
+	}
+	return recentChanges{rowsOf(changes), until, r.partial}, nil
 }
 
 // replay collects the first changes of each revision up to until.
@@ -154,7 +183,7 @@ func (r *replay) add(events []*mvccpb.Event) (size int) {
 		size += len(e.Kv.Key) + len(e.Kv.Value)
 		changes := r.byRevision[e.Kv.ModRevision]
 		if len(changes) < recentPerRevisionMax {
-			changes = append(changes, recentChange{Key: key(e.Kv.Key), Kind: kindOf(e), Revision: e.Kv.ModRevision, Value: excerpt(e.Kv.Value)})
+			changes = append(changes, recentChange{Key: key(e.Kv.Key), Kind: kindOf(e), Revision: e.Kv.ModRevision, Value: excerpt(e.Kv.Value), leased: e.Kv.Lease != 0})
 			r.byRevision[e.Kv.ModRevision] = changes
 		}
 		if len(changes) > 1 {
@@ -187,13 +216,12 @@ func (r *replay) skip(revision int64) (next int64) {
 	return next
 }
 
-// newest lists each key once, with its latest change.
-func (r *replay) newest() []recentChange {
-	list := []recentChange{}
-	for revision := r.until; revision > r.until-recentRevisions; revision-- {
+// inOrder returns the changes, newest revision first.
+func (r *replay) inOrder() (list []recentChange) {
+	for _, revision := range slices.Backward(slices.Sorted(maps.Keys(r.byRevision))) {
 		for _, c := range r.byRevision[revision] {
-			if len(list) < recentKeysMax && !slices.ContainsFunc(list, func(later recentChange) bool { return later.Key == c.Key }) {
-				c.Others = r.byRevision[revision][0].Others
+			c.Others = r.byRevision[revision][0].Others
+			if revision <= r.until {
 				list = append(list, c)
 			}
 		}

@@ -75,3 +75,37 @@ func restrictAlice(t *testing.T, client *clientv3.Client) {
 	ok(t)(client.RoleGrantPermission(ctx, "alice", "shared/", "shared0", clientv3.PermissionType(clientv3.PermRead)))
 	ok(t)(client.AuthEnable(ctx))
 }
+
+// TestRecentFoldsLeasedKeys: neither a busy lock nor many locks displace an edit.
+func TestRecentFoldsLeasedKeys(t *testing.T) {
+	endpoint, client := startMember(t)
+	s := startConsole(t, true, endpoint)
+	lease := clientv3.WithLease(grantWith(t, client, "services/web/1"))
+	put(t, client, "app/a", "1", "app/b", "1")
+	ok(t)(client.Delete(t.Context(), "app/b"))
+	want := func(since int64, want string) {
+		t.Helper()
+		var got []string
+		for _, c := range ask[recentChanges](t, s, "recent", fields{"since": since}).Changes {
+			got = append(got, fmt.Sprintf("%s %s [%s %d]", c.Kind, c.Key, c.Fold, c.Repeats))
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("got  %s\nwant %s", strings.Join(got, ", "), want)
+		}
+	}
+	for i := range 120 {
+		ok(t)(client.Put(t.Context(), fmt.Sprint("locks/cron/", i), "", lease))
+		ok(t)(client.Delete(t.Context(), fmt.Sprint("locks/cron/", i)))
+	}
+	want(0, "delete locks/cron/119 [locks/cron/ 239], delete app/b [ 0], add app/a [ 0], add services/web/1 [services/web/ 0]")
+
+	since := put(t, client, "app/c", "1")
+	ok(t)(client.Delete(t.Context(), "services/web/1"))
+	ok(t)(client.Delete(t.Context(), "app/a"))
+	want(since, "delete app/a [ 0], delete services/web/1 [services/web/ 0]") // created before the replay
+
+	for i := range 12 {
+		ok(t)(client.Put(t.Context(), fmt.Sprintf("jobs/%d/x", i), "", lease))
+	}
+	want(since, "add jobs/11/x [jobs/11/ 0], add jobs/10/x [jobs/10/ 0], add jobs/9/x [jobs/9/ 0], delete app/a [ 0]")
+}

@@ -39,6 +39,8 @@ var reads = map[string]call{
 	"plan-save":     planSave,
 	"plan-delete":   planDelete,
 	"plan-rollback": planRollback,
+	"plan-import":   planImport,
+	"export":        exportPrefix,
 	"lease":         leaseTime,
 	"plan-revoke":   planRevoke,
 	"services":      services,
@@ -52,6 +54,7 @@ var writes = map[string]call{
 	"set-ttl":       setTTL,
 	"revoke":        revokeLease,
 	"rollback":      rollback,
+	"import":        importFile,
 }
 
 // request has the parameters of all operations.
@@ -62,17 +65,23 @@ type request struct {
 	Revision int64  `json:"revision"` // to read at, or to roll back to; 0 is the current revision
 	Since    int64  `json:"since"`    // the older revision of a diff, or the last revision whose changes the page has
 	Seen     int64  `json:"seen"`     // the revision on which the user based a change
-	Leased   bool   `json:"leased"`   // a rollback includes keys with leases
-	Steps    bool   `json:"steps"`    // the user accepts a rollback in several transactions
+	Leased   bool   `json:"leased"`   // a rollback, an export or an import includes keys with leases
+	Steps    bool   `json:"steps"`    // the user accepts a rollback or an import in several transactions
 	Values   bool   `json:"values"`   // search in values too
 	Locks    []key  `json:"locks"`    // that the page has shown recently
 	Value    value  `json:"value"`
 	Stored   *value `json:"stored"` // if set, Value is an edit of this value's formatted JSON
 	Syntax   string `json:"syntax"` // of Value: "json", "toml", "yaml" or ""
 	Lease    string `json:"lease"`
-	TTL      int64  `json:"ttl"`    // seconds
-	Digest   string `json:"digest"` // of the revocation that the user has confirmed
-	By       string `json:"by"`     // the grouping of clients
+	TTL      int64  `json:"ttl"`     // seconds
+	Digest   string `json:"digest"`  // of the revocation that the user has confirmed
+	By       string `json:"by"`      // the grouping of clients
+	Format   string `json:"format"`  // of an export
+	Nested   bool   `json:"nested"`  // an export is for an application
+	Name     string `json:"name"`    // of the file to import
+	Content  []byte `json:"content"` // of that file
+	Strip    *key   `json:"strip"`   // the prefix to remove from the file's keys; nil: an export's own prefix
+	Prune    bool   `json:"prune"`   // an import deletes the other keys under Key
 }
 
 // span returns the key or the prefix.
@@ -83,7 +92,8 @@ func (q *request) span() span {
 	return only(q.Key)
 }
 
-// requestBytesMax is above the largest value that a server accepts by default, with every byte escaped.
+// requestBytesMax is above the largest value that a server accepts by default, with every byte escaped, and above
+// the largest import in base64.
 const requestBytesMax = 64 << 20
 
 func newServer(c *cluster, token string, readOnly bool) *server {
@@ -92,7 +102,8 @@ func newServer(c *cluster, token string, readOnly bool) *server {
 	s.handle("about", func(context.Context, *request) (any, error) {
 		return map[string]any{"read_only": readOnly, "endpoints": c.config.Endpoints, "user": c.user}, nil
 	})
-	s.handle("cluster", func(context.Context, *request) (any, error) { return c.survey(), nil })
+	s.handle("cluster", func(context.Context, *request) (any, error) { return c.survey(overviewMaxAge), nil })
+	s.handle("health", func(context.Context, *request) (any, error) { return c.survey(healthMaxAge), nil })
 	s.handle("top", c.top)
 	s.handle("du", c.usage)
 	s.handle("check", func(_ context.Context, q *request) (any, error) {

@@ -166,6 +166,11 @@ func (s Store) PlanRestore(ctx context.Context, keys Selection, entries []Entry,
 // PlanImport plans to write entries, whose keys must be distinct. If prune is set, the entries must lie in that
 // prefix, and its other keys are deleted.
 func (s Store) PlanImport(ctx context.Context, entries []Entry, prune *Scope, leased bool) (*Plan, error) {
+	return s.PlanImportAt(ctx, entries, prune, 0, leased)
+}
+
+// PlanImportAt is PlanImport from the state at a revision (0: the latest).
+func (s Store) PlanImportAt(ctx context.Context, entries []Entry, prune *Scope, at int64, leased bool) (*Plan, error) {
 	entries = slices.SortedFunc(slices.Values(entries), func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
 	keys := make([]string, len(entries))
 	for i, e := range entries {
@@ -173,10 +178,10 @@ func (s Store) PlanImport(ctx context.Context, entries []Entry, prune *Scope, le
 			return nil, fmt.Errorf("key %s is outside the prefix %s", Text(e.Key), Text(prune.Key))
 		}
 	}
-	if prune != nil {
-		return s.PlanRestore(ctx, Selection{*prune}, entries, leased)
-	}
 	return planner(func(ctx context.Context, at int64) (*Plan, error) {
+		if prune != nil {
+			return s.plan(ctx, Selection{*prune}, at, sourceOf(entries), leased)
+		}
 		found, rev, err := s.lookUp(ctx, keys, at)
 		if err != nil {
 			return nil, err
@@ -187,5 +192,5 @@ func (s Store) PlanImport(ctx context.Context, entries []Entry, prune *Scope, le
 			p.add(Change{Key: keys[i], Old: old, New: &entries[i]}, leased)
 		}
 		return p, nil
-	}).run(ctx, 0)
+	}).run(ctx, at)
 }

@@ -68,15 +68,15 @@ func (f *changeFlags) run(cmd *cobra.Command, t target, plan func(context.Contex
 		if status.Clear(); err != nil {
 			return &applyError{err: err, fixedPoint: f.fixedPoint}
 		}
-		hazards := t.hazards(p, f.all)
+		hazards := t.Hazards(p, f.all)
 		r := report{plan: p, archived: f.archived, dryRun: f.dryRun, steps: f.steps, warnings: slices.Concat(f.remarks, hazards)}
 		for _, warning := range r.warnings {
 			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s\n", warning)
 		}
-		warnOfLeases(cmd.ErrOrStderr(), p.Expiring, t.source)
+		warnOfLeases(cmd.ErrOrStderr(), p.Expiring, t.Source)
 		if r.err = f.guard(cmd, t, p, hazards); r.err == nil && !f.dryRun {
 			r.Result, r.err = f.apply(ctx, s, p, status)
-			r.undo = f.undoCommand(cmd, t.keys, r.sent(), r.before())
+			r.undo = f.undoCommand(cmd, t.Keys, r.sent(), r.before())
 		}
 		if n := len(r.Overwritten); n > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: another client has already changed %s that this command wrote: %s\n", count(n, "key"), nameKeys(r.Overwritten))

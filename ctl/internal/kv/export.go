@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/transfer"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -54,98 +50,38 @@ same name are refused.`,
 	cmd.Flags().BoolVar(&f.leased, "leased", false, "also export keys that have a lease")
 	cmd.Flags().BoolVar(&f.nested, "nested", false, "write a file for an application, with each slash as a level of nesting")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		w := f.writer(cmd.OutOrStdout(), args[0])
+		o := transfer.Export{Prefix: args[0], Format: f.format, Revision: f.revision, Leased: f.leased, Nested: f.nested}
+		w := o.NewWriter(cmd.OutOrStdout())
 		switch {
 		case w == nil:
 			return usage("--output must be json, yaml, env, properties or toml (got %q)", f.format)
 		case f.revision < 0:
 			return usage("--revision must not be negative")
 		}
-		return withStore(cmd, &f.Flags, func(ctx context.Context, s keyspace.Store) error { return f.export(ctx, cmd, s, w, args[0]) })
+		return withStore(cmd, &f.Flags, func(ctx context.Context, s keyspace.Store) error { return export(ctx, cmd, s, o, w) })
 	})
 	return cmd
 }
 
-type exportWriter interface {
-	Add(keyspace.Entry) error
-	Finish(revision int64) error
-	Importable() bool
-	Losses() keyfile.Losses
-}
-
-// writer returns nil for an unknown format.
-func (f *exportFlags) writer(to io.Writer, prefix string) exportWriter {
-	switch format := keyfile.Format(f.format); {
-	case !slices.Contains([]keyfile.Format{"json", "yaml", keyfile.Env, keyfile.Properties, keyfile.TOML}, format):
-		return nil
-	case f.nested:
-		return keyfile.NewNestedWriter(to, format, prefix)
-	case format == "json" || format == "yaml":
-		return keyfile.NewWriter(to, format == "yaml", prefix)
-	default:
-		return keyfile.NewSettingsWriter(to, format, prefix)
-	}
-}
-
-func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace.Store, w exportWriter, prefix string) error {
+func export(ctx context.Context, cmd *cobra.Command, s keyspace.Store, o transfer.Export, w transfer.Writer) error {
 	status, quiet := cli.NewStatusLine(cmd.ErrOrStderr()), cli.IsTerminal(cmd.OutOrStdout())
 	defer status.Clear()
-	var keys, leased, outside, slashed int
-	var firstOutside []string
-	rev, err := s.Scan(ctx, keyspace.Scope{Key: prefix, Prefix: true}, f.revision, func(e keyspace.Entry) error {
-		if e.Lease != 0 && !f.leased {
-			leased++
-			return nil
-		}
-		if guard.SplitsName(prefix, e.Key, "") {
-			if outside++; outside <= guard.KeysListed {
-				firstOutside = append(firstOutside, e.Key)
-			}
-		}
-		if strings.HasPrefix(e.Key[len(prefix):], "/") {
-			slashed++
-		}
-		if keys++; keys%10_000 == 0 && !quiet {
+	done, err := o.Run(ctx, s, w, func(keys int) error {
+		if keys%10_000 == 0 && !quiet {
 			status.Show("exported "+count(keys, "key"), false)
 		}
-		return w.Add(e)
+		return nil
 	})
 	if errors.As(err, new(*keyfile.UnfitError)) {
 		return cli.ExitWith(cli.ExitData, err)
 	}
-	if err == nil {
-		err = w.Finish(rev)
-	}
 	if err != nil {
 		return err
 	}
-	status.Say(fmt.Sprintf("Exported %s at revision %d.", count(keys, "key"), rev), false)
-	if keys == 0 {
-		status.Say("Warning: the export is empty: check the prefix "+keyspace.Text(prefix)+" with holdfast ls", false)
-	} else if f.nested {
-		status.Say("All values are strings, including numbers and Booleans.", false)
-	}
-	warnOfLosses(cmd.ErrOrStderr(), w.Losses())
-	if outside > 0 {
-		status.Say(fmt.Sprintf("Warning: the prefix %s doesn't end with a separator, so the export also includes %s: %s",
-			keyspace.Text(prefix), count(outside, "key"), guard.NameKeys(firstOutside, outside)), false)
-	}
-	if slashed > 0 && f.format != "json" && f.format != "yaml" {
-		status.Say(fmt.Sprintf("Warning: the file has %s with a leading slash: to omit the slash, export the prefix %s",
-			count(slashed, "name"), keyspace.Text(prefix+"/")), false)
-	}
-	if leased > 0 {
-		status.Say(fmt.Sprintf("Left out: %s with a lease. Pass --leased to include such keys.", count(leased, "key")), false)
-	}
+	status.Say(fmt.Sprintf("Exported %s at revision %d.", count(done.Keys, "key"), done.Revision), false)
+	done.PrintNotes(cmd.ErrOrStderr())
 	if !w.Importable() {
-		status.Say("The export exceeds the limit of holdfast kv import ("+importLimit+"): to import the keys, export longer prefixes.", true)
+		status.Say("The export exceeds the limit of holdfast kv import ("+transfer.Limit+"): to import the keys, export longer prefixes.", true)
 	}
 	return nil
-}
-
-// warnOfLosses prints one line for each kind of loss.
-func warnOfLosses(w io.Writer, losses keyfile.Losses) {
-	for _, loss := range slices.Sorted(maps.Keys(losses)) {
-		fmt.Fprintf(w, "Warning: %s: %s\n", nameKeys(losses[loss]), loss)
-	}
 }

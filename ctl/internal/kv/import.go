@@ -2,27 +2,21 @@ package kv
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/transfer"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
-var importLimit = fmt.Sprintf("%d MiB and %d keys", keyfile.BytesMax>>20, keyfile.KeysMax)
-
 var importHelp = `Write the keys in FILE, or in standard input if FILE is "-". Keys that already have the right
-value are not written. A file with any error writes nothing. The limit is ` + importLimit + `.
+value are not written. A file with any error writes nothing. The limit is ` + transfer.Limit + `.
 
 Formats of JSON and YAML, recognized by their fields:
   export      the output of "holdfast kv export"
@@ -79,42 +73,23 @@ func (f *importFlags) importFile(cmd *cobra.Command, name string) error {
 	if err := f.check(cmd); err != nil {
 		return err
 	}
-	file, err := f.read(cmd, name)
+	o := &transfer.Import{
+		Prefix: f.prefix, HasPrefix: cmd.Flags().Changed("prefix"), Strip: f.strip, HasStrip: cmd.Flags().Changed("strip-prefix"),
+		Format: keyfile.Format(f.format), Separator: f.separator, Whole: f.whole, Document: f.document, Prune: f.prune, All: f.all, Leased: f.leased,
+	}
+	file, err := readImport(cmd, o, name)
 	if err != nil {
 		return err
 	}
-	if err := f.move(cmd, file); err != nil {
-		return cli.ExitWith(cli.ExitUsage, err)
-	}
-	prune, err := f.pruned(file)
+	placed, err := o.Place(cmd.ErrOrStderr(), file)
 	if err != nil {
 		return err
 	}
-	if file.Flagged > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Consul's flags are not imported; they are set on %s.\n", count(file.Flagged, "key"))
-	}
-	t := target{file: file, separator: f.separator, source: "the file", piped: name == "-" || name == "/dev/stdin"}
-	if prune != nil {
-		t.keys = keyspace.Selection{*prune}
-	}
+	t := target{Target: placed, piped: name == "-" || name == "/dev/stdin"}
 	if t.piped {
 		f.ReserveInput()
 	}
-	return f.run(cmd, t, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
-		p, err := s.PlanImport(ctx, file.Entries, prune, f.leased)
-		if err == nil && prune != nil {
-			p.Keep(*prune, bareKeys(file))
-		}
-		return p, err
-	})
-}
-
-func bareKeys(file *keyfile.File) map[string]bool {
-	keys := map[string]bool{}
-	for _, b := range file.Bare {
-		keys[b.Key] = true
-	}
-	return keys
+	return f.run(cmd, t, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) { return o.Plan(ctx, s, placed, 0) })
 }
 
 func (f *importFlags) check(cmd *cobra.Command) error {
@@ -135,7 +110,7 @@ func (f *importFlags) check(cmd *cobra.Command) error {
 	return nil
 }
 
-func (f *importFlags) read(cmd *cobra.Command, name string) (*keyfile.File, error) {
+func readImport(cmd *cobra.Command, o *transfer.Import, name string) (*keyfile.File, error) {
 	in := cmd.InOrStdin()
 	if name == "-" {
 		name = "standard input"
@@ -151,107 +126,9 @@ func (f *importFlags) read(cmd *cobra.Command, name string) (*keyfile.File, erro
 	if err != nil {
 		return nil, err
 	}
-	file, err := f.parse(cmd.ErrOrStderr(), name, content)
+	file, err := o.Parse(cmd.ErrOrStderr(), name, content)
 	if err != nil {
 		return nil, cli.ExitWith(cli.ExitData, &applyError{err: fmt.Errorf("%s: %w", keyspace.Text(name), err)})
 	}
 	return file, nil
-}
-
-// warningsMax bounds the warnings that are printed for a file.
-const warningsMax = 10
-
-// parse prints the file's warnings to w. With --prune, a warning about lost keys is an error.
-func (f *importFlags) parse(w io.Writer, name string, content []byte) (*keyfile.File, error) {
-	if f.whole != "" {
-		return keyfile.Whole(content, f.whole)
-	}
-	file, err := keyfile.Parse(content, keyfile.Options{Name: name, Format: keyfile.Format(f.format), Separator: f.separator, Document: f.document})
-	if err != nil {
-		return nil, err
-	}
-	if i := slices.IndexFunc(file.Warnings, func(w keyfile.Warning) bool { return w.LosesKeys }); i >= 0 && f.prune {
-		return nil, fmt.Errorf("%v. With --prune, a misread key would be deleted", file.Warnings[i])
-	}
-	for _, warning := range file.Warnings[:min(len(file.Warnings), warningsMax)] {
-		fmt.Fprintf(w, "Warning: %s: %v\n", keyspace.Text(name), warning)
-	}
-	if more := len(file.Warnings) - warningsMax; more > 0 {
-		fmt.Fprintf(w, "Warning: %s: %s\n", keyspace.Text(name), count(more, "more warning"))
-	}
-	warnOfLosses(w, file.Losses)
-	return file, nil
-}
-
-// move gives the keys their prefix. It refuses two likely mistakes unless --strip-prefix states the intent: a prefix
-// that the keys already have, and a prefix that lacks its final separator.
-func (f *importFlags) move(cmd *cobra.Command, file *keyfile.File) error {
-	explicit := cmd.Flags().Changed("strip-prefix")
-	if !explicit {
-		f.strip = file.Prefix
-	}
-	if !cmd.Flags().Changed("prefix") && !explicit {
-		f.prefix = file.Prefix
-	}
-	for _, e := range file.Entries {
-		if explicit || f.prefix == f.strip {
-			break
-		}
-		rest := strings.TrimPrefix(e.Key, f.strip)
-		key, moved := keyspace.Text(e.Key), keyspace.Text(f.prefix+rest)
-		if f.strip == "" && strings.HasPrefix(e.Key, f.prefix) {
-			return fmt.Errorf(`key %s already begins with --prefix: pass the same prefix as --strip-prefix to keep the key, or --strip-prefix "" to write %s`, key, moved)
-		}
-		if first, _ := utf8.DecodeRuneInString(rest); guard.EndsInWord(f.prefix) && !guard.EndsInWord(f.strip) && inWord(first) {
-			return fmt.Errorf("--prefix doesn't end with a separator, so key %s would become %s: add the separator, or confirm with --strip-prefix %q", key, moved, f.strip)
-		}
-	}
-	if err := file.Move(f.strip, f.prefix); err != nil {
-		return fmt.Errorf("%w: check --strip-prefix and --prefix", err)
-	}
-	if f.prefix != f.strip {
-		f.warnOfMangledKeys(cmd.ErrOrStderr(), file.Entries)
-	}
-	return nil
-}
-
-// warnOfMangledKeys names the moved keys in which the new prefix doesn't fit the rest of the key.
-func (f *importFlags) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) {
-	var doubled, split []string
-	for _, e := range moved {
-		rest := e.Key[len(f.prefix):]
-		doubles := func(separator string) bool {
-			return separator != "" && strings.HasSuffix(f.prefix, separator) && strings.HasPrefix(rest, separator) && !strings.HasSuffix(f.strip, separator)
-		}
-		if doubles("/") || doubles(f.separator) {
-			doubled = append(doubled, e.Key)
-		} else if guard.SplitsName(f.strip, f.strip+rest, f.separator) {
-			split = append(split, e.Key)
-		}
-	}
-	if len(doubled) > 0 {
-		fmt.Fprintf(w, "Warning: --prefix %s doubles the separator in %s: %s\n", keyspace.Text(f.prefix), count(len(doubled), "key"), nameKeys(doubled))
-	}
-	if len(split) > 0 {
-		fmt.Fprintf(w, "Warning: the replaced prefix %s ends inside a name, so the rest of that name remains in %s: %s\n",
-			keyspace.Text(f.strip), count(len(split), "key"), nameKeys(split))
-	}
-}
-
-func inWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
-
-// pruned returns the scope in which other keys are deleted, or nil.
-func (f *importFlags) pruned(file *keyfile.File) (*keyspace.Scope, error) {
-	switch {
-	case !f.prune:
-		return nil, nil
-	case f.prefix == "" && !f.all:
-		return nil, usage("the prefix is empty, so --prune would delete every other key in the store: pass --prefix, or --all")
-	case file.Partial:
-		return nil, cli.ExitWith(cli.ExitData, errors.New(`the file has only some of the keys ("more": true), so --prune would delete the others: run etcdctl get without --limit`))
-	case len(f.strip) < len(file.Prefix):
-		// The export says nothing about the keys outside its own prefix.
-		return &keyspace.Scope{Key: f.prefix + strings.TrimPrefix(file.Prefix, f.strip), Prefix: true}, nil
-	}
-	return &keyspace.Scope{Key: f.prefix, Prefix: true}, nil
 }

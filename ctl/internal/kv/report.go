@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/transfer"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -135,7 +136,7 @@ func (r report) summary(changes tally) string {
 	if n := len(r.plan.Leased); n > 0 {
 		lines = append(lines, fmt.Sprintf("Left alone: %s with a lease (%s). Pass --leased to include such keys.", count(n, "key"), keyspace.NameKeys(r.plan.Leased)))
 	}
-	if keys := deletions(r.sent()); len(keys) > 0 {
+	if keys := transfer.Deletions(r.sent()); len(keys) > 0 {
 		lines = append(lines, "Deleted: "+nameKeys(keys))
 	}
 	if r.undo != "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/transfer"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -46,7 +47,7 @@ didn't exist then is deleted. The rollback is a new revision, so it can be rolle
 			return usage("--to needs a revision of 1 or more: holdfast kv history KEY lists revisions")
 		case err != nil:
 			return err
-		case !f.all && slices.ContainsFunc(keys, func(s keyspace.Scope) bool { return fixedText(s) == "" }):
+		case !f.all && slices.ContainsFunc(keys, func(s keyspace.Scope) bool { return transfer.FixedText(s) == "" }):
 			return usage("the prefix is empty or only a wildcard, so the rollback could cover every key in the store: pass a prefix, or --all")
 		}
 		if err := past.open(cmd); err != nil {
@@ -77,7 +78,7 @@ func (f *changeFlags) rollBack(cmd *cobra.Command, keys keyspace.Selection, to a
 			return s.PlanRestore(ctx, keys, entries, f.leased)
 		}
 	}
-	t := target{keys: keys, rollback: true, source: fmt.Sprintf("revision %d", to.Revision)}
+	t := target{Target: transfer.Target{Keys: keys, Rollback: true, Source: fmt.Sprintf("revision %d", to.Revision)}}
 	return f.run(cmd, t, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
 		p, err := plan(ctx, s)
 		if err != nil {

@@ -48,17 +48,6 @@ func (p patterns) selection(args []string, prefix bool) (keys keyspace.Selection
 	return keys, nil
 }
 
-// fixedText returns a scope's key or prefix, or its pattern without the wildcards.
-func fixedText(scope keyspace.Scope) string {
-	if scope.Pattern == "" {
-		return scope.Key
-	}
-	return strings.ReplaceAll(scope.Pattern, "*", "")
-}
-
-// coversRoot reports whether a prefix or pattern names nothing.
-func coversRoot(scope keyspace.Scope) bool { return scope.Prefix && guard.IsRoot(fixedText(scope)) }
-
 // adviceForEmpty returns the next step for a scope without keys.
 func adviceForEmpty(scope keyspace.Scope) string {
 	switch {

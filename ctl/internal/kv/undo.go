@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/transfer"
 )
 
 // undoBytesMax is the size of restored keys and values up to which one transaction is within the server's default limit.
@@ -17,7 +18,7 @@ const undoBytesMax = 1 << 20
 // undoCommand returns the command that returns a selection to its state before the changes, at revision before. It
 // returns "" if the changes delete nothing, or if no argument can name a scope.
 func (f *changeFlags) undoCommand(cmd *cobra.Command, keys keyspace.Selection, changes []keyspace.Change, before int64) string {
-	if len(deletions(changes)) == 0 || slices.ContainsFunc(keys, func(s keyspace.Scope) bool { return strings.Contains(s.Key, "\x00") }) {
+	if len(transfer.Deletions(changes)) == 0 || slices.ContainsFunc(keys, func(s keyspace.Scope) bool { return strings.Contains(s.Key, "\x00") }) {
 		return ""
 	}
 	var bytes int
@@ -39,7 +40,7 @@ func (f *changeFlags) undoCommand(cmd *cobra.Command, keys keyspace.Selection, c
 		}
 	}
 	add(true, "--to", strconv.FormatInt(before, 10))
-	add(slices.ContainsFunc(keys, coversRoot), "--all")
+	add(slices.ContainsFunc(keys, transfer.CoversRoot), "--all")
 	add(f.steps || bytes > undoBytesMax, "--in-steps")
 	add(slices.ContainsFunc(changes, func(c keyspace.Change) bool { return c.Old != nil && c.Old.Lease != 0 }), "--leased")
 	return guard.RollbackCommand(cmd, &f.Flags, args, flags)

@@ -1,4 +1,4 @@
-package kv
+package transfer
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 // remnants indexes the text of the keys that an import deletes. An intended deletion removes that text from the file.
 // A typing mistake leaves it there, as a part of another name or value.
 type remnants struct {
-	target
+	Target
 	names map[string]string // each name in the path of a deleted key, to that key
 	words map[clue]string   // to the key that the word comes from
 	moved map[string]bool   // the replaced and deleted values, which can move to another key intact
@@ -43,8 +43,8 @@ const joinedNameMin, joinedNameMax = 3, 128
 func isIndex(name string) bool { return strings.Trim(name, "0123456789") == "" }
 
 // path returns the names of a key below the prefix.
-func (t target) path(key string) []string {
-	key = strings.TrimPrefix(key, t.keys[0].Key)
+func (t Target) path(key string) []string {
+	key = strings.TrimPrefix(key, t.Keys[0].Key)
 	if t.separator == "" {
 		return []string{key}
 	}
@@ -54,8 +54,8 @@ func (t target) path(key string) []string {
 func sectionOf(path []string) string { return strings.Join(path, "/") + "/" }
 
 // absorbed describes the lines of the file that still have the text of a key that the import removes.
-func (t target) absorbed(changes []keyspace.Change) (list []string) {
-	if t.file == nil || len(deletions(changes)) == 0 {
+func (t Target) absorbed(changes []keyspace.Change) (list []string) {
+	if t.file == nil || len(Deletions(changes)) == 0 {
 		return nil
 	}
 	r, written := t.remnantsOf(changes), map[string]keyspace.Change{}
@@ -84,9 +84,9 @@ func (t target) absorbed(changes []keyspace.Change) (list []string) {
 	return list
 }
 
-func (t target) remnantsOf(changes []keyspace.Change) remnants {
+func (t Target) remnantsOf(changes []keyspace.Change) remnants {
 	r, shortened := remnants{t, map[string]string{}, map[clue]string{}, map[string]bool{}, map[string]string{}}, map[string]bool{}
-	for _, key := range deletions(changes) {
+	for _, key := range Deletions(changes) {
 		path := t.path(key)
 		shortened[sectionOf(path[:len(path)-1])] = true
 		if leaf := path[len(path)-1]; !isIndex(leaf) {

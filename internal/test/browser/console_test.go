@@ -210,6 +210,7 @@ func (c *consoleTest) clusterView() {
 	}
 	c.screenshot("cluster")
 	c.click("#to-keys")
+	c.shows("#condition.bad", "1 of 3 unreachable")
 }
 
 func (c *consoleTest) conflict() {
@@ -503,8 +504,11 @@ func (c *consoleTest) readOnly() {
 	c.shows("#limits", "may read only app/*")
 	c.open("key", consoleKey)
 	c.holds("#value", `e?.readOnly && !document.querySelector("#save, #delete, #new-key, #set-ttl")`)
+	c.open("folder", "app/")
+	c.holds("#export", `e && !document.querySelector("#import")`)
 	c.click("#to-services")
 	c.holds("#leases", `e?.querySelector("tbody tr") && !e.querySelector(".revoke")`)
 	stop()
 	c.shows("#stale", "The console's process does not respond")
+	c.shows("#condition", "Health unknown")
 }

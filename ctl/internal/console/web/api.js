@@ -12,9 +12,11 @@
  * @typedef {{op: string, parts: string[]}} Line
  * @typedef {{key: string, kind: string, lines: Line[]}} Change
  * @typedef {Change & {revision: number, readable: number}} KeyEvent
- * @typedef {{key: string, kind: string, revision: number, value: string, others: number}} RecentChange
+ * @typedef {{key: string, kind: string, revision: number, value: string, others: number, fold: string,
+ *   repeats: number}} RecentChange
  * @typedef {{kind: string, count: number, changes: Change[], names: string[]}} Group
  * @typedef {{groups: Group[], count: number, revision: number}} Comparison
+ * @typedef {Comparison & {leased: number, expiring?: string}} Preview
  * @typedef {{conflict: boolean, current: KeyRecord, lines?: Line[]}} Saved
  * @typedef {{count: number, revision: number, sample?: string[]}} Outcome
  * @typedef {{key: string, value: string, created: number, lease: string, owner: string, host: string, started?: string,
@@ -63,8 +65,11 @@
  *   save: Saved,
  *   history: {events: KeyEvent[], older: number, compacted: number},
  *   diff: Comparison,
- *   "plan-rollback": Comparison & {leased: number, expiring?: string},
+ *   "plan-rollback": Preview,
  *   rollback: Outcome & {overwritten?: string},
+ *   export: {content: string | null, count: number, revision: number, notes: string[]},
+ *   "plan-import": Preview & {unchanged: number, notes: string[], hazards: string[]},
+ *   import: Outcome & {overwritten?: string},
  *   delete: Outcome,
  *   "plan-delete": Outcome,
  *   "delete-prefix": Outcome,
@@ -74,6 +79,7 @@
  *   "plan-revoke": Revocation,
  *   revoke: Revocation,
  *   cluster: Overview,
+ *   health: Overview,
  *   top: Activity,
  *   du: Usage,
  * }} Responses

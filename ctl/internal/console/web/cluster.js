@@ -2,6 +2,7 @@
 
 import {call} from "./api.js";
 import {banner, byId, bytes, figure, gauge, h, table, update} from "./dom.js";
+import {healthOf, showHealth} from "./health.js";
 import {every, Task} from "./live.js";
 
 /** @typedef {import("./api.js").Member} Member */
@@ -15,10 +16,11 @@ const task = new Task(async signal => {
   const leader = members.filter(m => m.role === "leader").sort((a, b) => (b.term ?? 0) - (a.term ?? 0))[0];
   const responding = members.filter(m => m.responds).length;
   const fullest = members.filter(m => m.db_bytes).sort((a, b) => usage(b) - usage(a))[0];
-  const attention = findings.some(finding => finding.problem) ? "a member" : links.some(link => link.state !== "direct" || link.resetting) ? "a link" : "";
+  const health = healthOf(overview);
+  showHealth(health);
   update(view,
     h("div", {id: "health", role: "status"}, overview.verdict ? banner("bad", h("b", {}, "Unhealthy: "), overview.verdict)
-      : banner(attention ? "warn" : "good", h("b", {}, attention ? `The cluster serves clients, but ${attention} needs attention.` : "The cluster is healthy."))),
+      : banner(health.tone || "note", h("b", {}, health.sentence))),
     h("div", {class: "figures"},
       figure("leader", "Leader", leader ? nameOf(leader) : "none", !leader, leader && `term ${leader.term}`),
       figure("responding", "Members responding", `${responding} of ${members.length}`, responding < members.length),

@@ -8,6 +8,7 @@ import {Editor} from "./editor.js";
 import {every, live, storeStamp, Task} from "./live.js";
 import {recentView} from "./recent.js";
 import {foldersOf, link, route} from "./route.js";
+import {confirmImport, offerExport} from "./transfer.js";
 
 const panel = byId("detail");
 
@@ -23,7 +24,7 @@ export function showDetail() {
   const {key, folder, revision, history} = route();
   const focused = panel.contains(document.activeElement), focusedId = document.activeElement?.id;
   hideDetail();
-  panel.replaceChildren(title(key, folder));
+  panel.replaceChildren(title(key, folder, revision));
   if (revision) panel.append(banner("warn", `As of revision ${revision}. `, h("a", {href: link({revision: 0})}, "Return to the current revision")));
   if (folder) showFolder(key, revision);
   else showKey(key, revision, history);
@@ -33,8 +34,9 @@ export function showDetail() {
 /**
  * @param {string} key
  * @param {boolean} folder
+ * @param {number} revision
  */
-function title(key, folder) {
+function title(key, folder, revision) {
   const parents = foldersOf(key).filter(parent => !folder || parent !== key);
   return h("div", {class: "bar"},
     h("h2", {id: "title", class: key && "key", tabindex: -1},
@@ -42,6 +44,8 @@ function title(key, folder) {
       key.slice(parents.at(-1)?.length) || !key && "All keys"),
     h("span", {class: "bar push"},
       key && h("a", {class: "hint", href: link({key: "", folder: true})}, "All keys"),
+      folder && h("button", {id: "export", onclick: () => offerExport(key, revision)}, "Export…"),
+      folder && !revision && !live.readOnly && h("button", {id: "import", onclick: () => confirmImport(key)}, "Import…"),
       !live.readOnly && h("button", {id: "new-key", onclick: () => askForKey(foldersOf(key).at(-1) ?? "")}, "New key…")));
 }
 

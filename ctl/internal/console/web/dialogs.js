@@ -12,6 +12,8 @@ const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
  * @typedef {object} Proposal
  * @property {import("./dom.js").Child[]} body
  * @property {string} [action] the label of the confirming button; none if there is nothing to do
+ * @property {string} [inSteps] the label of that button if one transaction is too large
+ * @property {boolean} [harmless] the action changes no key
  * @property {(steps: boolean) => Promise<string>} apply returns the confirmation
  */
 
@@ -19,9 +21,9 @@ const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
  * Opens a dialog, and returns a function that plans again.
  * @param {string} title
  * @param {(signal: AbortSignal) => Promise<Proposal>} plan
- * @param {HTMLElement} [options]
+ * @param {HTMLElement} [options] shown below the plan, or above it if the element has the class "options"
  */
-function propose(title, plan, options) {
+export function propose(title, plan, options) {
   const body = h("div", {class: "stack"}), problem = h("div", {role: "alert"});
   const cancel = h("button", {id: "cancel", autofocus: true, onclick: () => dialog.close()}, "Cancel");
   const confirm = h("button", {id: "confirm", class: "primary danger"});
@@ -41,7 +43,9 @@ function propose(title, plan, options) {
     update(body, h("p", {class: "empty"}, "Reading the keys…"));
     try {
       const proposal = await plan(signal);
+      if (signal.aborted) return;
       update(body, ...proposal.body);
+      confirm.classList.toggle("danger", !proposal.harmless);
       offer(proposal.action, () => apply(proposal, false));
     } catch (error) {
       const failure = failureOf(error);
@@ -54,6 +58,7 @@ function propose(title, plan, options) {
   /** @type {(proposal: Proposal, steps: boolean) => Promise<void>} */
   async function apply(proposal, steps) {
     applying = cancel.disabled = true;
+    if (options) options.inert = true; // an offer of steps must belong to the plan on the screen
     update(problem, banner("note", "Applying…"));
     try {
       toast(await proposal.apply(steps));
@@ -63,20 +68,45 @@ function propose(title, plan, options) {
       update(problem, banner("bad", failure.message, failure.kind === "conflict" && " The plan above is new; review it."));
       if (!dialog.open) toast(failure.message);
       cancel.disabled = false;
-      if (failure.kind === "steps") offer("Roll back in several transactions", () => apply(proposal, true));
+      if (failure.kind === "steps") offer(proposal.inSteps, () => apply(proposal, true));
       if (failure.kind === "conflict") show();
     }
     applying = cancel.disabled = false;
+    if (options) options.inert = false;
     reloadAll();
   }
 
-  dialog.replaceChildren(h("div", {class: "stack"}, h("h2", {id: "dialog-title"}, title), body, options,
+  dialog.replaceChildren(h("div", {class: "stack"}, h("h2", {id: "dialog-title"}, title),
+    ...options?.classList.contains("options") ? [options, body] : [body, options],
     h("div", {class: "bar actions"}, problem, cancel, confirm)));
   options?.addEventListener("input", () => applying || update(problem)); // the error concerned other options
   dialog.onclose = () => dialog.open || planning.abort();
   dialog.showModal();
   show();
   return show;
+}
+
+/**
+ * Shows the changes of a rollback or an import, after the warnings about leases.
+ * @param {import("./api.js").Preview} plan
+ * @param {string} noun
+ */
+export function previewView(plan, noun) {
+  return [
+    plan.leased > 0 && banner("warn", `${plural(plan.leased, "key")} with a lease ${plan.leased === 1 ? "differs, and is" : "differ, and are"} left alone.`),
+    plan.expiring && banner("warn", `These keys have gained a lease, which the ${noun} does not remove: ${plan.expiring}. To keep such a key, remove its TTL.`),
+    ...changesView(plan, true),
+  ];
+}
+
+/**
+ * Returns the label of the button that confirms a plan, or undefined if there is nothing to do.
+ * @param {import("./api.js").Preview} plan
+ * @param {string} verb
+ */
+export function actionOf(plan, verb) {
+  const deleted = plan.groups.find(group => group.kind === "delete")?.count;
+  return plan.count ? `${verb} ${plural(plan.count, "key")}${deleted ? `, deleting ${deleted.toLocaleString("en")}` : ""}` : undefined;
 }
 
 /**
@@ -127,15 +157,13 @@ export function confirmRollback(key, prefix, revision, written = revision) {
     const request = {key, prefix, revision, leased: leased.checked};
     const plan = await call("plan-rollback", request, signal);
     option.hidden &&= !plan.leased;
-    const deleted = plan.groups.find(group => group.kind === "delete")?.count;
     return {
       body: [
         plan.count ? h("p", {}, "The rollback ", ...countsView(plan, true), `. A rollback to revision ${plan.revision} undoes it.`) : h("p", {}, "There is nothing to roll back."),
-        plan.leased > 0 && banner("warn", `${plural(plan.leased, "key")} with a lease ${plan.leased === 1 ? "differs, and is" : "differ, and are"} left alone.`),
-        plan.expiring && banner("warn", `These keys have gained a lease, which the rollback does not remove: ${plan.expiring}. To keep such a key, remove its TTL.`),
-        ...changesView(plan, true),
+        ...previewView(plan, "rollback"),
       ],
-      action: plan.count ? `Roll back ${plural(plan.count, "key")}${deleted ? `, deleting ${deleted.toLocaleString("en")}` : ""}` : undefined,
+      action: actionOf(plan, "Roll back"),
+      inSteps: "Roll back in several transactions",
       apply: async steps => {
         const outcome = await call("rollback", {...request, seen: plan.revision, steps});
         go({revision: 0});

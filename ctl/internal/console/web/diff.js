@@ -66,7 +66,7 @@ export function changesView({groups}, planned) {
         planned ? h("code", {}, change.key) : h("a", {class: "key", href: link({key: change.key, folder: false, history: true})}, change.key)),
       diffView(change.lines))),
     count > changes.length && h("div", {class: "change", "data-id": "more " + kind},
-      h("div", {class: "bar"}, kindBadge(kind, words), `${plural(count - changes.length, "more key")}; holdfast kv diff prints the values`),
+      h("div", {class: "bar"}, kindBadge(kind, words), `${plural(count - changes.length, "more key")}; ${planned ? "holdfast kv with --dry-run" : "holdfast kv diff"} prints the values`),
       ...namesView(names, count - changes.length)),
   ]);
 }

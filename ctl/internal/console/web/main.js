@@ -6,6 +6,7 @@ import {hideCluster, showCluster} from "./cluster.js";
 import {hideDetail, showDetail} from "./detail.js";
 import {byId, inputById} from "./dom.js";
 import {drafts} from "./editor.js";
+import {startHealth} from "./health.js";
 import {live, startPolling} from "./live.js";
 import {go, route} from "./route.js";
 import {hideServices, showServices} from "./services.js";
@@ -74,5 +75,6 @@ try {
   failureOf(error); // the poll reports it
 }
 startPolling();
+startHealth();
 addEventListener("hashchange", navigate);
 navigate();

@@ -8,7 +8,7 @@ import {link} from "./route.js";
 
 /** @import {RecentChange} from "./api.js" */
 
-const keysMax = 10;
+const keysMax = 10, foldsMax = 3; // rows, as in recent.go
 const pause = 2000; // milliseconds between loads; each opens a stream, for which a client with a password logs in again
 
 export function recentView() {
@@ -18,8 +18,7 @@ export function recentView() {
   let since = 0, loadedAt = 0, partialAt = 0;
   const task = new Task(async signal => {
     const {changes, revision, partial} = await call("recent", {since}, signal);
-    const kept = shown.filter(old => old.revision <= revision && !changes.some(change => change.key === old.key)); // a restore lowers the revision
-    shown = [...changes, ...kept].slice(0, keysMax);
+    shown = merged(changes, shown.filter(old => old.revision <= revision)); // a restore lowers the revision
     [since, loadedAt] = [revision, Date.now()];
     if (partial) partialAt = revision;
     const incomplete = shown.some(change => change.revision <= partialAt);
@@ -33,12 +32,28 @@ export function recentView() {
 }
 
 /**
+ * Puts new rows before the older ones. Each key and each fold keeps one row.
+ * @param {RecentChange[]} changes
+ * @param {RecentChange[]} older
+ */
+function merged(changes, older) {
+  const rows = changes.map(change => {
+    const old = older.find(row => row.fold && row.fold === change.fold);
+    return old ? {...change, repeats: change.repeats + 1 + old.repeats} : change;
+  });
+  rows.push(...older.filter(old => !changes.some(change => change.key === old.key || old.fold && change.fold === old.fold)));
+  let keys = 0, folds = 0;
+  return rows.filter(row => row.fold ? ++folds <= foldsMax : ++keys <= keysMax);
+}
+
+/**
  * @param {RecentChange} change
  * @param {boolean} incomplete
  */
-function changeView({key, kind, revision, value, others}, incomplete) {
-  return h("li", {"data-id": key}, kindBadge(kind, pastWords),
+function changeView({key, kind, revision, value, others, fold, repeats}, incomplete) {
+  return h("li", {"data-id": fold ? "fold " + fold : "key " + key}, kindBadge(kind, pastWords),
     h("a", {class: "key", href: link({key, folder: false, history: true})}, key),
-    h("code", {class: "excerpt"}, value),
+    !repeats ? h("code", {class: "excerpt"}, value) : h("span", {class: "folded"}, `and ${plural(repeats, "earlier change")}`,
+      ...fold.endsWith("/") ? [" of leased keys in ", h("a", {class: "key", href: link({key: fold, folder: true})}, fold)] : []),
     h("span", {class: "hint"}, `revision ${revision}`, others > 0 && `, with ${incomplete ? "at least " : ""}${plural(others, "other key")}`));
 }

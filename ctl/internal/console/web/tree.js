@@ -93,7 +93,9 @@ async function loadFolder(prefix, signal) {
     await fill(pages, read, signal);
   }
   const entries = pages.listing?.entries ?? [];
-  if (first && entries.length === 1 && entries[0].folder && !open.has(entries[0].key)) open.set(entries[0].key, {starts: [""]});
+  // Neither a folder's only entry nor a folder named "/" tells the user anything while it is closed.
+  const lone = entries.find(entry => entry.folder && (entries.length === 1 || entry.key === "/"));
+  if (first && lone && !open.has(lone.key)) open.set(lone.key, {starts: [""]});
   await Promise.all(entries.filter(entry => entry.folder).map(entry => loadFolder(entry.key, signal)));
 }
 

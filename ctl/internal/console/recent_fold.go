@@ -1,0 +1,84 @@
+package console
+
+import (
+	"context"
+	"slices"
+	"strings"
+)
+
+// Locks and registrations change all the time, under ever new names. The list of recent changes therefore folds the keys
+// with leases into one row for each folder, and gives such rows their own limit.
+
+// leaseLookupsMax bounds the reads for one list. Any further deletion counts as that of a key without a lease.
+const leaseLookupsMax = 40
+
+// markLeasedDeletions finds out which deleted keys had a lease, since the event of a deletion doesn't say. The key's previous
+// change usually does. Previous values in the watch would make the server read every key of a large deletion.
+func (c *session) markLeasedDeletions(ctx context.Context, newestFirst []recentChange) error {
+	unknown := map[key]*recentChange{}
+	for i := range newestFirst {
+		change := &newestFirst[i]
+		if deletion := unknown[change.Key]; deletion != nil {
+			deletion.leased = change.leased
+			delete(unknown, change.Key)
+		}
+		if change.Kind == "delete" {
+			unknown[change.Key] = change
+		}
+	}
+	var lookups []*recentChange
+	for i := range newestFirst {
+		if change := &newestFirst[i]; unknown[change.Key] == change && len(lookups) < leaseLookupsMax {
+			lookups = append(lookups, change)
+		}
+	}
+	return inParallel(lookups, func(deletion *recentChange) error {
+		before, err := c.readKey(ctx, deletion.Key, deletion.Revision-1)
+		if unanswered(err) {
+			return err
+		}
+		deletion.leased = before.GetLease() != 0 // unknown if the revision is compacted
+		return nil
+	})
+}
+
+// foldOf returns a key's folder, or the key if it is in no folder.
+func foldOf(k key) key {
+	if slash := strings.LastIndexByte(string(k), '/'); slash > 0 {
+		return k[:slash+1]
+	}
+	return k
+}
+
+// rowsOf lists each key and each fold once, with its latest change.
+func rowsOf(newestFirst []recentChange) []recentChange {
+	rows := []recentChange{}
+	counted := map[key]int64{} // the last revision that a fold has counted
+	for _, c := range newestFirst {
+		if c.leased {
+			c.Fold = foldOf(c.Key)
+		}
+		edits, folds := countRows(rows)
+		fold := slices.IndexFunc(rows, func(row recentChange) bool { return row.Fold == c.Fold })
+		switch {
+		case c.leased && fold >= 0:
+			if counted[c.Fold] != c.Revision {
+				rows[fold].Repeats++
+			}
+		case slices.ContainsFunc(rows, func(row recentChange) bool { return row.Key == c.Key }):
+		case c.leased && folds < recentFoldsMax, !c.leased && edits < recentKeysMax:
+			rows = append(rows, c)
+		}
+		counted[c.Fold] = c.Revision
+	}
+	return rows
+}
+
+func countRows(rows []recentChange) (edits, folds int) {
+	for _, row := range rows {
+		if row.Fold == "" {
+			edits++
+		}
+	}
+	return edits, len(rows) - edits
+}

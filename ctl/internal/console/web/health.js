@@ -1,0 +1,36 @@
+// The cluster's health in the header of every view.
+
+import {call} from "./api.js";
+import {byId} from "./dom.js";
+import {every, Task} from "./live.js";
+
+/** @typedef {{tone: "good" | "warn" | "bad" | "", label: string, sentence: string}} Health */
+
+const pause = 5000; // milliseconds between surveys
+
+/**
+ * @param {import("./api.js").Overview} overview
+ * @returns {Health}
+ */
+export function healthOf({verdict, members, findings, links}) {
+  if (verdict) {
+    const silent = members?.filter(m => !m.responds).length;
+    return {tone: "bad", label: silent ? `${silent} of ${members?.length} unreachable` : "Unhealthy", sentence: verdict};
+  }
+  const subject = findings?.some(finding => finding.problem) ? "a member" : links?.some(link => link.state !== "direct" || link.resetting) ? "a link" : "";
+  return subject ? {tone: "warn", label: "Needs attention", sentence: `The cluster serves clients, but ${subject} needs attention.`}
+    : {tone: "good", label: "Healthy", sentence: "The cluster is healthy."};
+}
+
+/** @param {Health} health */
+export function showHealth({tone, label, sentence}) {
+  const badge = byId("condition");
+  badge.className = "badge " + tone;
+  badge.title = sentence;
+  if (badge.textContent !== label) badge.textContent = label; // a screen reader announces each assignment
+}
+
+export function startHealth() {
+  new Task(async signal => showHealth(healthOf(await call("health", {}, signal))),
+    failure => showHealth({tone: "", label: "Health unknown", sentence: failure.message}), every(pause)).start();
+}
