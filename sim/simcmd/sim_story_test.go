@@ -92,7 +92,7 @@ func TestLessonVerdictIsBrief(t *testing.T) {
 			t.Fatal(err)
 		}
 		out, err := sub(t, strings.Fields("--scenario mine.txt "+c.flags)...)
-		lines := strings.Count(out, "\n")
+		lines := strings.Count(strings.TrimPrefix(out, "build: "+buildName()+"\n"), "\n")
 		if (err == nil) != (c.code == 0) || err != nil && cli.ExitCode(err) != c.code || !strings.Contains(out, c.want) || c.lines > 0 && lines != c.lines || c.lines == 0 && lines < 20 {
 			t.Errorf("claim %s %s: %v\n%s", c.claim, c.flags, err, out)
 		}
