@@ -31,7 +31,8 @@
 // No snapshot begins while another is in progress, or within 5 s after a snapshot has failed for lack of space. Except for
 // a repair, a snapshot also waits:
 //
-//   - for a new applied entry, and for the end of the replay at startup;
+//   - for a new applied entry, for the end of the replay at startup, and until an accepted leader's snapshot has replaced
+//     the state;
 //   - until the snapshot would cover half of the entries since the last snapshot, or, on a full disk, until the apply
 //     actor has caught up;
 //   - after repeated failures, for a delay that doubles up to about five minutes (reclaim.go).

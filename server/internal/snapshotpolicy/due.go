@@ -24,6 +24,8 @@ func (p *Policy) Due(m *Member) Reason {
 		return NotDue
 	case p.repairDue(m.Applied):
 		return Repair
+	case m.Applied+1 < m.First: // a leader's snapshot is replacing the state, so Observe would drop a snapshot of that state
+		return NotDue
 	case m.Applied <= max(p.newest.Last.Index, p.recoveredFrom) || !p.worthwhile(m) || !p.mayRetry(m):
 		return NotDue
 

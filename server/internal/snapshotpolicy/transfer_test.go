@@ -31,3 +31,29 @@ func TestInstalledSnapshotEndsDamage(t *testing.T) {
 		t.Errorf("still damaged: %+v, healed %+v", p.damage, out.Healed)
 	}
 }
+
+// A full follower has freed space for its own snapshot, and then accepts the leader's snapshot. The reset of its WAL needs
+// that space, so the reservation must end, although the WAL is long enough for another snapshot.
+func TestNoSnapshotOfReplacedState(t *testing.T) {
+	var s script
+	s.start(mib)
+	p, m := s.policy, &s.Member
+	m.SinceSnapshot = 300 * mib
+	m.Persisted = 300
+	s.apply(299)
+	p.Reclaimed(Reclaimed{Freed: true, Reserved: true, Newest: metaAt(1)}, m.Now)
+	if why := p.Due(m); why == NotDue {
+		t.Fatal("no snapshot is due before the leader's snapshot arrives")
+	}
+
+	m.Stuck = true
+	m.First = 401
+	m.Last = 400
+	if why := p.Due(m); why != NotDue {
+		t.Errorf("a snapshot of the replaced state is due: %s", why)
+		p.Begin(m, why)
+	}
+	if !p.EndReservation(m).ResumeGrowing {
+		t.Error("the WAL may not grow")
+	}
+}
