@@ -26,6 +26,8 @@ func (ck *nodeChecker) checkStarted(s *recovery.Started) {
 		n.forced(found)
 	case found.Incarnation == n.incarnation:
 		repaired = len(ck.waitedWith) > 0
+	case ck.repeatsRejoin(found.Incarnation):
+		ck.beginEmptyLog() // the disk is still a reverted disk
 	case s.Rejoined || bound.Incarnation == found.Incarnation: // an earlier start may have crashed just after it rejoined
 		ck.rejoined()
 	}
@@ -52,15 +54,27 @@ func (ck *nodeChecker) checkStarted(s *recovery.Started) {
 // rejoined checks and records that the cluster has readmitted the member with a new, empty log.
 func (ck *nodeChecker) rejoined() {
 	n := ck.n
-	ck.checkSetAside(ck.waitedWith)
-	ck.loseDisk()
-	ck.shadow.init()
+	ck.beginEmptyLog()
 	ck.disks.released, n.damage.oldDisk, n.damage.memory = len(ck.disks.lost), nil, memorySound
 	n.disk.unproven = proofThere
 	ck.misled.asked = false
 	ck.copied = 0
 	n.damage.markRepaired()
 	n.w.count.add("members taken in again")
+}
+
+// beginEmptyLog checks and records that the member has set its data aside.
+func (ck *nodeChecker) beginEmptyLog() {
+	ck.checkSetAside(ck.waitedWith)
+	ck.loseDisk()
+	ck.shadow.init()
+}
+
+// repeatsRejoin reports whether a reverted disk has completed a rejoin that its original had completed too, because the
+// copy was taken just before the new log was created. The cluster still relies on the original's votes and entries.
+func (ck *nodeChecker) repeatsRejoin(found raft.Incarnation) bool {
+	same := func(d lostDisk) bool { return d.incarnation == found }
+	return ck.n.damage.oldDisk != nil && slices.ContainsFunc(ck.forgotten(), same)
 }
 
 // adoptShadow resets ck.shadow, the simulator's record of the member's durable state, to the term, vote
@@ -326,7 +340,9 @@ func (ck *nodeChecker) checkScrubbed() {
 		return
 	}
 	c := n.config()
-	c.FS = n.fs.Clone()
+	spacious := n.fs.Clone()
+	spacious.SetSpace(-1) // a start that finds no room for its segment shows no damage
+	c.FS = spacious
 	if _, err := replica.Open(c); err == nil {
 		n.damage.present, n.damage.rotten, n.damage.repairedAt = false, nil, n.w.now
 		n.w.count.add("disks healed by a scrub")

@@ -1,0 +1,24 @@
+package sim
+
+import "testing"
+
+// Each of these seeds has failed because of a coincidence that about one seed in ten thousand has. A change to the
+// generator gives a seed another run, which must pass too.
+func TestRareSeeds(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		seed uint64
+	}{
+		{"a successor on slow disks is deposed before it commits", 2601633545},
+		{"a full follower accepts a snapshot while its own is due", 2601636106},
+		{"a scrub heals a disk that is too full for a start", 2601642089},
+		{"a reverted disk completes a rejoin again", 2601645141},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			if r := Run(Options{Seed: c.seed}); r.Failure != nil {
+				t.Errorf("seed %d: %v", c.seed, r.Failure)
+			}
+		})
+	}
+}
