@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -44,8 +45,14 @@ the new cluster has fewer members, or if FILE has an alarm. It leaves no file be
 			return importError(err)
 		}
 		report := describeImport(cfg, got)
-		if got.AuthEnabled && (strings.HasPrefix(got.SourceVersion, "3.4.") || strings.HasPrefix(got.SourceVersion, "3.5.")) {
+		isFrom := func(versions ...string) bool {
+			return slices.ContainsFunc(versions, func(v string) bool { return strings.HasPrefix(got.SourceVersion, v) })
+		}
+		if got.AuthEnabled && isFrom("3.4.", "3.5.") {
 			report.Warnings = append(report.Warnings, "older releases of etcd 3.4 and 3.5 skip permission checks behind the fence: if you don't trust all clients, migrate without a fence, as docs/from-etcd.md describes")
+		}
+		if got.AuthEnabled && isFrom("3.4.", "3.5.", "3.6.") {
+			report.Warnings = append(report.Warnings, "the member list will need a login, unlike in older releases of etcd 3.4 to 3.6: before you migrate, set use_proxies: true for Patroni up to 4.1.0, and check other clients with docs/reference/older-etcd.md")
 		}
 		report.printWarnings(cmd)
 		problems := f.machineProblems(cfg, file, got)

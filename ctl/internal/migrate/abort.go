@@ -2,12 +2,9 @@ package migrate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
-
-	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
 // abortStep has the flags of abort.
@@ -55,21 +52,18 @@ func (s *abortStep) abort(ctx context.Context) (outcome, error) {
 
 func (s *abortStep) liftOld(ctx context.Context) error {
 	j := s.journal
-	c, err := s.connect(ctx, func(identity) error { return nil })
+	c, err := s.connect(ctx, s.refuseOther)
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	if c.identity != j.OldCluster {
-		return s.refuseOther(c)
-	}
 	if j.ConfirmedTerm != 0 && c.term != j.ConfirmedTerm && !s.discardNew && !j.in(aborting, aborted) {
 		return fmt.Errorf("%s has restarted or held an election since the confirmation, so %s may have run: if nobody has disarmed the alarm there, it has accepted no write, and you can add --discard-new-cluster", j.From, j.to())
 	}
 	f := fence(j.Fence)
-	raised := f.raisedOn(c)
-	if raised && f == importedFence {
-		if err := s.checkOwnAlarm(c); err != nil {
+	raised := !f.absentFrom(c)
+	if raised {
+		if err := s.checkOwn(c); err != nil {
 			return err
 		}
 	}
@@ -85,32 +79,11 @@ func (s *abortStep) liftOld(ctx context.Context) error {
 	return nil
 }
 
-// checkOwnAlarm refuses an alarm that has the fence's ID, but that a corruption check or a later migration has raised.
-func (s *abortStep) checkOwnAlarm(c *cluster) error {
-	hash, err := c.commonHash()
-	if errors.Is(err, errDiverged) {
-		return fmt.Errorf("%w\nthe alarm stays, because it may report that difference: run holdfast status for the next step", err)
-	}
-	if err != nil {
-		return err
-	}
-	if old := s.journal.Old; old != nil && old.Revision != hash.Header.Revision {
-		return fmt.Errorf("the cluster has accepted writes since this migration's fence at revision %d, so its alarm was raised later, and stays: run holdfast status for the next step", old.Revision)
-	}
-	return nil
-}
-
-// refuseOther explains why a cluster other than the old cluster can't be aborted. If that cluster is the new cluster
-// and accepts writes, the migration has finished.
-func (s *abortStep) refuseOther(c *cluster) error {
+// refuseOther refuses any cluster but the old cluster.
+func (s *abortStep) refuseOther(id identity) error {
 	j := s.journal
-	if j.in(confirmed) && !importedFence.raisedOn(c) {
-		switch err := s.acceptUnfenced(c); {
-		case err == nil:
-			return errors.Join(j.enter(finished), s.wrongPhase())
-		case cli.ExitCode(err) != cli.ExitData:
-			return err
-		}
+	if id == j.OldCluster {
+		return nil
 	}
-	return fmt.Errorf("the endpoints lead to cluster %s, but abort needs the old cluster, %s: if you have switched, stop %s, start %s again, and repeat this step", c.identity, j.OldCluster, j.to(), j.From)
+	return fmt.Errorf("the endpoints lead to cluster %s, but abort needs the old cluster, %s: check --endpoints; if you have switched, and %s has no writes to keep, stop %[3]s, start %s again, and repeat this step", id, j.OldCluster, j.to(), j.From)
 }

@@ -13,8 +13,10 @@
 // At most one of the two clusters ever has its fence lifted, because neither branch leads to the other.
 //
 // etcd accepts an alarm for any member ID, so the fence has a random ID that the journal records first. Holdfast accepts
-// only the IDs of members, and 0, to which an import also converts every ID. Holdfast's own corruption check can raise
-// the alarm of ID 0 too, so a step lifts that alarm only if the members have equal hashes and the recorded revision.
+// only the IDs of members, and 0, to which an import also converts every ID. Holdfast's own corruption check and a later
+// migration raise the alarm of ID 0 too. So prepare first grants a lease without keys, and records all leases. No lease is
+// granted or expires behind a fence, so a later migration always leaves a lease that the record lacks. A step takes the
+// alarm of ID 0 for its fence only if no lease is new, and the members have equal hashes and the recorded revision.
 //
 // The command starts and stops no service, and leaves the data directories to "holdfast import" and etcdutl.
 package migrate

@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -56,20 +58,54 @@ func permissionText(access int, key, end []byte) string {
 	return fmt.Sprintf("%d %q %q", access, key, end)
 }
 
-// observe returns the facts of a fenced cluster. All members must have the same keys, and witness supplies the rest.
+// observe returns the facts of a fenced cluster, on which all members must agree. DatabaseHash is that of witness.
 func (c *cluster) observe(witness *member) (*facts, error) {
 	hash, err := c.commonHash()
 	if err != nil {
 		return nil, err
 	}
-	f := newFacts(hash.Header.Revision)
+	f, err := c.commonTables(witness, (*facts).readTables)
+	if err != nil {
+		return nil, err
+	}
+	f.Revision = hash.Header.Revision
 	f.Hash = hash.Hash
-	return f, f.readTables(witness)
+	return f, nil
 }
 
-// readTables reads the auth revision last, so that the revision reveals a change during the other reads.
+// commonTables calls read for every member, and returns the result of witness if all results agree.
+func (c *cluster) commonTables(witness *member, read func(*facts, *member) error) (*facts, error) {
+	tables := make([]*facts, len(c.members))
+	errs := make([]error, len(c.members))
+	var work sync.WaitGroup
+	for i, m := range c.members {
+		tables[i] = newFacts(0)
+		work.Go(func() { errs[i] = read(tables[i], m) })
+	}
+	work.Wait()
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	common := tables[slices.Index(c.members, witness)]
+	for i, got := range tables {
+		got.DatabaseHash = common.DatabaseHash // covers rows that are each member's own
+		if differences := common.differences(got); len(differences) > 0 {
+			return nil, cli.ExitWith(cli.ExitData, fmt.Errorf("member %s differs from member %s: %s", c.members[i].name, witness.name, listed(differences)))
+		}
+	}
+	return common, nil
+}
+
 func (f *facts) readTables(m *member) error {
-	for _, read := range []func(*member) error{f.readLeases, f.readUsers, f.readRoles, f.readAuthStatus} {
+	if err := f.readLeases(m); err != nil {
+		return err
+	}
+	return f.readAuth(m)
+}
+
+// readAuth reads the auth revision last, so that the revision reveals a change during the other reads.
+func (f *facts) readAuth(m *member) error {
+	for _, read := range []func(*member) error{f.readUsers, f.readRoles, f.readAuthStatus} {
 		if err := read(m); err != nil {
 			return err
 		}

@@ -20,8 +20,20 @@ func (f fence) is(a *pb.AlarmMember) bool {
 }
 
 // raisedOn reports whether all members had the alarm at their last refresh.
-func (f fence) raisedOn(c *cluster) bool {
-	return !slices.ContainsFunc(c.members, func(m *member) bool { return !slices.ContainsFunc(m.alarms, f.is) })
+func (f fence) raisedOn(c *cluster) bool { return len(f.lacking(c)) == 0 }
+
+// absentFrom reports whether no member had the alarm at its last refresh. Members of etcd that were restored from
+// different snapshots form one cluster, so a fence can be neither raised nor absent.
+func (f fence) absentFrom(c *cluster) bool { return len(f.lacking(c)) == len(c.members) }
+
+// lacking returns the names of the members without the alarm.
+func (f fence) lacking(c *cluster) (names []string) {
+	for _, m := range c.members {
+		if !slices.ContainsFunc(m.alarms, f.is) {
+			names = append(names, m.name)
+		}
+	}
+	return names
 }
 
 // raise returns when all members have applied the alarm.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +18,7 @@ import (
 type finishStep struct {
 	step
 	wait, confirmedWithin time.Duration
+	unfenced              bool
 }
 
 func newFinish() *cobra.Command {
@@ -23,16 +26,17 @@ func newFinish() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "finish DIR",
 		Short: "Compare the new cluster with the old cluster, and allow writes",
-		Long: `Wait for all members of the new cluster at --endpoints. Compare their keys, and the leases,
-users and roles, with the values that "holdfast migrate confirm" saw in the old cluster. If
+		Long: `Wait for all members of the new cluster at --endpoints. Compare each member's keys, leases,
+users and roles with the values that "holdfast migrate confirm" saw in the old cluster. If
 all are equal, disarm the fence's alarm in the new cluster, which then accepts writes. The
 migration can't be aborted afterwards. The old cluster's data stays fenced.
 
-After a difference, the exit code is 65, and both clusters stay fenced.`,
+After a difference, the exit code is 65, and no alarm is disarmed.`,
 		Example: "  holdfast migrate finish /var/tmp/migration --user root",
 	}
 	cmd.Flags().DurationVar(&s.wait, "wait", time.Minute, "time to wait for the members of the new cluster")
 	cmd.Flags().DurationVar(&s.confirmedWithin, "confirmed-within", 15*time.Minute, "refuse an older confirmation, because the old cluster may have changed since")
+	cmd.Flags().BoolVar(&s.unfenced, "accept-unfenced", false, "accept a cluster without the fence: you know that it is the new cluster, and that its alarm was disarmed by hand")
 	s.bindAllowMissing(cmd)
 	return s.bind(cmd, s.finish)
 }
@@ -47,7 +51,7 @@ func (s *finishStep) finish(ctx context.Context) (outcome, error) {
 		return outcome{}, err
 	}
 	defer c.close()
-	switch fenced := importedFence.raisedOn(c); {
+	switch fenced := !importedFence.absentFrom(c); {
 	case j.in(finished) && fenced:
 		err = fmt.Errorf("this migration has finished, so the CORRUPT alarm of cluster %s is not its fence: run holdfast status for the next step", c.identity)
 	case fenced:
@@ -110,7 +114,7 @@ func (s *finishStep) compareAndLift(c *cluster) error {
 	}
 	if err := s.compare(c); err != nil {
 		if cli.ExitCode(err) == cli.ExitData && j.in(confirmed) {
-			return fmt.Errorf("%w\nneither cluster accepts writes: %s", err, s.wayOut())
+			return fmt.Errorf("%w\nno fence was lifted: %s", err, s.wayOut())
 		}
 		return err
 	}
@@ -134,6 +138,9 @@ func (s *step) wayOut() string {
 // compare returns an error with the exit code ExitData unless a fenced cluster has the facts that the journal expects.
 func (s *step) compare(c *cluster) error {
 	want := s.journal.New
+	if names := importedFence.lacking(c); len(names) > 0 {
+		return cli.ExitWith(cli.ExitData, fmt.Errorf("only some members have the fence, as if %s was created from another snapshot", strings.Join(names, " and ")))
+	}
 	got, err := c.observe(c.members[0])
 	if err != nil {
 		return err
@@ -152,24 +159,55 @@ func (s *step) compare(c *cluster) error {
 	return nil
 }
 
-// acceptUnfenced handles a new cluster whose fence this migration didn't lift. If that cluster continues the snapshot's
-// history, somebody has disarmed the alarm, and its writes must be kept.
-func (s *step) acceptUnfenced(c *cluster) error {
+// acceptUnfenced handles a cluster without a fence that this migration has lifted. Either somebody has disarmed the
+// alarm, or the cluster never had the fence, like that of a rehearsal. The data can only rule out the first case.
+func (s *finishStep) acceptUnfenced(c *cluster) error {
 	j := s.journal
 	if err := importedFence.checkNoCorruption(c); err != nil {
 		return cli.ExitWith(cli.ExitData, fmt.Errorf("%w: check --endpoints, and that the new cluster runs %s", err, j.to()))
 	}
-	continues, err := c.members[0].continues(j.New)
-	if err != nil {
-		return err
+	for _, m := range c.members {
+		objection, err := m.objection(j.New)
+		if err != nil {
+			return err
+		}
+		if objection != "" {
+			return cli.ExitWith(cli.ExitData, fmt.Errorf("cluster %s is not fenced, and member %s %s: check --endpoints; if that cluster has no writes that you need, %s", c.identity, m.name, objection, s.wayOut()))
+		}
 	}
-	if !continues {
-		return cli.ExitWith(cli.ExitData, fmt.Errorf("cluster %s is not fenced, and doesn't show the snapshot's keys at revision %d, as if it was started without the snapshot or has been compacted since: check --endpoints; "+
-			"if that cluster has no writes that you need, %s", c.identity, j.New.Revision, s.wayOut()))
+	if !s.unfenced {
+		return fmt.Errorf("cluster %s is not fenced, so it may come from another snapshot with the same keys, as in a rehearsal: check --endpoints; if that cluster was created from %s, and its alarm was disarmed by hand, add --accept-unfenced",
+			c.identity, j.snapshotFile())
 	}
 	j.NewCluster = c.identity
-	s.addWarning("the fence's alarm in cluster %s was disarmed by hand; the keys at revision %d equal the old cluster's, but leases, users and roles were not compared", c.identity, j.New.Revision)
+	s.addWarning("the fence's alarm in cluster %s was disarmed by hand; the keys at revision %d equal the old cluster's, but leases, users and roles may differ", c.identity, j.New.Revision)
 	return nil
+}
+
+// objection returns why a member that accepts writes doesn't seem to have begun with the facts want, or "".
+func (m *member) objection(want *facts) (string, error) {
+	continues, err := m.continues(want)
+	if err != nil {
+		return "", err
+	}
+	if !continues {
+		return fmt.Sprintf("doesn't show the snapshot's keys at revision %d, as if it was started without the snapshot or has been compacted since", want.Revision), nil
+	}
+	got := newFacts(0)
+	if err := got.readAuth(m); err != nil {
+		return "", err
+	}
+	if got.AuthRevision == 0 || got.AuthRevision > want.AuthRevision { // users and roles may have changed since
+		return "", nil
+	}
+	differences := slices.Concat(compareRows("user", want.Users, got.Users), compareRows("role", want.Roles, got.Roles))
+	if got.AuthRevision < want.AuthRevision {
+		differences = append(differences, fmt.Sprintf("the auth revision is %d instead of %d", got.AuthRevision, want.AuthRevision))
+	}
+	if len(differences) == 0 {
+		return "", nil
+	}
+	return fmt.Sprintf("was created from another snapshot (%s)", listed(differences)), nil
 }
 
 // continues reports whether the member had the keys of want at the revision of want.

@@ -42,6 +42,8 @@ type attempt struct {
 	OldCluster identity `json:"old_cluster"`
 	NewCluster identity `json:"new_cluster,omitzero"` // set from the phase finishing on
 	Fence      uint64   `json:"fence_member_id,string"`
+	// FencedLeases are the old cluster's leases when this attempt raised a fence without its own ID.
+	FencedLeases []string `json:"fenced_leases,omitempty"`
 
 	// The next fields describe the snapshot. They are set in the phases from prepared to finished.
 	SnapshotSHA256 string `json:"snapshot_sha256,omitempty"`

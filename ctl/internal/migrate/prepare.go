@@ -22,9 +22,9 @@ func newPrepare() *cobra.Command {
 		Long: `Fence the cluster at --endpoints, and save its data as DIR/snapshot.db. From then on, that
 cluster refuses writes until "holdfast migrate abort". DIR also records the migration.
 
-Before the fence, the command verifies that all members respond and have the same keys, that
-no alarm is active, and that a trial snapshot fits in DIR and can be imported. A failure of
-those checks changes nothing.
+Before the fence, the command verifies that all members respond and have the same keys, users
+and roles, that no alarm is active, and that a trial snapshot fits in DIR and can be imported.
+A failure of those checks changes nothing.
 
 If repeated, the command keeps the snapshot, unless the cluster has changed since.`,
 		Example: "  holdfast migrate prepare /var/tmp/migration --user root",
@@ -89,7 +89,7 @@ func (s *step) begin(c *cluster) error {
 	if err := c.compareUnfenced(trial.Revision); err != nil {
 		return err
 	}
-	if err := newFacts(0).readTables(c.members[0]); err != nil {
+	if _, err := c.commonTables(c.members[0], (*facts).readAuth); err != nil { // leases still come and go
 		return err
 	}
 	j.attempt = attempt{From: trial.from, OldCluster: c.identity, Fence: uint64(importedFence)}
@@ -102,10 +102,12 @@ func (s *step) begin(c *cluster) error {
 func (s *step) fenceAndSave(c *cluster) error {
 	j := s.journal
 	f := fence(j.Fence)
-	if !f.raisedOn(c) {
-		if err := f.raise(c); err != nil {
-			return err
-		}
+	secure := s.raiseOwn
+	if f.raisedOn(c) {
+		secure = s.checkOwn
+	}
+	if err := secure(c); err != nil {
+		return err
 	}
 	fmt.Fprintf(s.stderr, "%s is fenced, and refuses writes; to give up, run `%s`\n", j.From, s.command("abort"))
 	if err := f.checkNoCorruption(c); err != nil {

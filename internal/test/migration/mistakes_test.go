@@ -213,10 +213,88 @@ func TestAlarmDisarmedByHandFinishes(t *testing.T) {
 		s.run(s.imported("holdfast", snapshotIn(dir)))
 		s.exits(0, "", "alarm", "disarm")
 		s.expectWritable()
+		s.exits(0, "", "user", "add", "late:secret")
+		s.exits(1, "abort needs the old cluster", "migrate", "abort", dir)
+		s.exits(1, "add --accept-unfenced", "migrate", "finish", dir)
+		s.exits(0, "disarmed by hand", "migrate", "finish", dir, "--accept-unfenced")
 		s.exits(1, "has finished", "migrate", "abort", dir)
-		setPhase(t, dir, "finished", "confirmed")
-		s.exits(0, "disarmed by hand", "migrate", "finish", dir)
 	})
+}
+
+// A rehearsal's cluster can have the snapshot's keys, but never had the fence.
+func TestRehearsalIsNotTheNewCluster(t *testing.T) {
+	t.Parallel()
+	s, dir := startSite(t, "3.7", 1), t.TempDir()
+	etcd := s.serving
+	s.expectWritable()
+	rehearse := func(name string) installation {
+		file := filepath.Join(t.TempDir(), "rehearsal.db")
+		s.exits(0, "", "export", file)
+		return s.imported(name, file)
+	}
+	lacksUser := rehearse("first")
+	s.exits(0, "", "user", "add", "late:secret")
+	lacksLease := rehearse("second")
+	s.exits(0, "", "lease", "grant", "600")
+	s.exits(0, "", "migrate", "prepare", dir)
+	s.exits(0, "", "migrate", "confirm", dir)
+
+	s.run(lacksLease)
+	s.exits(1, "as in a rehearsal", "migrate", "finish", dir)
+	s.exits(1, "abort needs the old cluster", "migrate", "abort", dir)
+	s.run(lacksUser)
+	s.exits(65, `user "late" is missing`, "migrate", "finish", dir, "--accept-unfenced")
+	s.run(etcd)
+	s.exits(0, "was aborted", "migrate", "abort", dir, "--discard-new-cluster")
+	s.expectWritable()
+}
+
+// etcd's cluster ID ignores the data, so members from different snapshots form one cluster.
+func TestEveryMemberIsCompared(t *testing.T) {
+	t.Parallel()
+	s, dir := startSite(t, "3.7", 2), t.TempDir()
+	s.expectWritable()
+	unfenced, lacksUser := filepath.Join(t.TempDir(), "backup.db"), filepath.Join(t.TempDir(), "first.db")
+	s.exits(0, "", "export", unfenced)
+	s.exits(0, "", "migrate", "prepare", t.TempDir())
+	s.exits(0, "", "export", lacksUser)
+	s.run(s.imported("holdfast", lacksUser))
+	s.exits(0, "", "alarm", "disarm")
+	s.exits(0, "", "migrate", "prepare", dir)
+	check(t, os.Rename(snapshotIn(dir), lacksUser))
+	s.exits(0, "", "user", "add", "late:secret")
+	s.exits(0, "", "migrate", "prepare", dir)
+	s.exits(0, "", "migrate", "confirm", dir)
+
+	// runMixed restores one member from another file. The constant token keeps the members' IDs, and so their order.
+	runMixed := func(odd int, file string) {
+		const name = "mixed"
+		check(t, s.KillAll())
+		data := filepath.Join(s.Members[odd].Dir, name)
+		remove := func() {
+			for _, m := range s.Members {
+				check(t, os.RemoveAll(filepath.Join(m.Dir, name)))
+			}
+		}
+		remove()
+		s.restoredByEtcd(name, file)
+		check(t, os.Rename(data, data+"-odd"))
+		remove()
+		next := s.restoredByEtcd(name, snapshotIn(dir))
+		check(t, os.RemoveAll(data))
+		check(t, os.Rename(data+"-odd", data))
+		s.switchTo(next)
+	}
+	runMixed(1, unfenced)
+	s.exits(65, "only some members have the fence", "migrate", "finish", dir)
+	s.exits(65, "only some members have the fence", "migrate", "finish", dir, "--accept-unfenced")
+	for odd := range s.Members {
+		runMixed(odd, lacksUser)
+		s.exits(65, `user "late" is`, "migrate", "finish", dir)
+		s.expectFenced()
+	}
+	s.exits(0, "", "alarm", "disarm")
+	s.exits(65, "was not fenced", "migrate", "prepare", t.TempDir()) // as the old cluster of another migration
 }
 
 // Holdfast's fence has no ID of its own.
@@ -236,6 +314,26 @@ func TestAbortOfTheWayBack(t *testing.T) {
 	s.exits(1, "raised later", "migrate", "abort", back)
 	s.expectFenced()
 	s.exits(0, "", "migrate", "abort", later)
+	s.expectWritable()
+
+	// No write separates the next fences, and the first prepare fails just after raising the alarm.
+	failed, stale, current := t.TempDir(), t.TempDir(), t.TempDir()
+	check(t, os.MkdirAll(filepath.Join(snapshotIn(failed)+".part", "full"), 0o700))
+	s.exits(74, "may be fenced", "migrate", "prepare", failed)
+	s.exits(0, "was aborted", "migrate", "abort", failed)
+	s.exits(74, "may be fenced", "migrate", "prepare", failed)
+	for _, dir := range []string{stale, current} {
+		s.exits(0, "", "alarm", "disarm")
+		s.exits(0, "", "migrate", "prepare", dir)
+	}
+	for _, dir := range []string{failed, stale} {
+		s.exits(1, "raised later", "migrate", "abort", dir, "--discard-new-cluster")
+		s.exits(1, "raised later", "migrate", "prepare", dir)
+	}
+	s.expectFenced()
+	s.exits(0, "", "migrate", "prepare", current)
+	s.exits(0, "", "migrate", "abort", current)
+	s.exits(0, "was aborted", "migrate", "abort", stale)
 	s.expectWritable()
 }
 
@@ -301,6 +399,17 @@ func TestFenceWithAdjustments(t *testing.T) {
 		s.switchTo(s.imported("holdfast", snapshotIn(dir)))
 		s.exits(0, "", "migrate", "finish", dir)
 		s.exits(0, "new", "get", "k/recreated")
+	})
+}
+
+func TestCheckWarnsOfLoginForMemberList(t *testing.T) {
+	onEachVersion(t, func(t *testing.T, s *site, dir string) {
+		file := filepath.Join(t.TempDir(), "rehearsal.db")
+		s.exits(0, "", "export", file)
+		out := s.exits(0, "", "migrate", "check", file, "--data-dir="+dir)
+		if strings.Contains(out, "use_proxies") != (s.version < "3.7") {
+			t.Errorf("the warning of the member list is wrong for this version:\n%s", out)
+		}
 	})
 }
 
