@@ -32,7 +32,7 @@ Run the command on the member's machine as the member's user, whether or not the
 running. It reads the settings from --config-file, ETCD_* variables and the flags after "--",
 and connects with the member's certificates unless --endpoints is given. To measure fsync
 latency, it writes a small temporary file in the WAL directory. Without any member settings
-and without ./default.etcd, as on a workstation, the command examines only the cluster.
+and without ./default.etcd, as on a workstation, the command examines no settings or disk.
 
 At a terminal, or with --links, standard error gets the round trip and the resets of each link
 between members. It also gets notices about a distant leader, a link that keeps resetting,
@@ -122,8 +122,10 @@ type doctor struct {
 	flags    *conn.ClientFlags
 	config   server.Config
 	defaults bool // no flag, variable or file has changed config
-	out      *cli.Printer
-	notes    io.Writer // see notes.go
+	// workstation is true if the survey has found no member on this machine, and the settings describe none.
+	workstation bool
+	out         *cli.Printer
+	notes       io.Writer // see notes.go
 	// showLinks adds the links' measurements to the notes. A script's healthy cluster has no notes unless the script asks.
 	showLinks bool
 	found     []finding
@@ -209,6 +211,10 @@ func (d *doctor) checkSettings() {
 		return
 	}
 	d.add(levelOK, "settings", "the settings are valid", "")
+	d.reportSettingsWarnings()
+}
+
+func (d *doctor) reportSettingsWarnings() {
 	for _, warning := range d.config.Warnings {
 		d.add(levelNotice, "settings", warning, "")
 	}

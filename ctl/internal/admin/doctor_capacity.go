@@ -36,7 +36,7 @@ func (d *doctor) ownGauge(line *lazy.Pattern) int64 {
 
 // checkMemory compares the memory limit with what the quota needs.
 func (d *doctor) checkMemory() {
-	if d.isWorkstation() && d.ownGauge(memoryLimitLine) == 0 {
+	if d.workstation && d.ownGauge(memoryLimitLine) == 0 {
 		return
 	}
 	limit, err := capacity.LimitFor(d.config.MemoryLimitBytes)

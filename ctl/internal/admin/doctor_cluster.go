@@ -69,9 +69,8 @@ func (d *doctor) checkCluster(ctx context.Context) {
 		d.surveyCluster(ctx, config)
 	}
 	rows := d.rows
-	if !d.isWorkstation() { // a firewall may admit only the members
-		d.checkPeerPorts(ctx, rows)
-	}
+	d.workstation = d.isWorkstation(ctx)
+	d.checkPeerPorts(ctx, rows)
 	for _, p := range problemsOf(rows) {
 		level := levelProblem
 		if p.State == "unlisted" {
@@ -141,6 +140,10 @@ func (d *doctor) checkPeerPorts(ctx context.Context, rows []memberStatus) {
 	maps.DeleteFunc(peers, func(_, name string) bool { // closed on purpose, and a restart would lose the data in memory
 		return slices.ContainsFunc(rows, func(r memberStatus) bool { return r.label() == name && r.has(reason.DataDirRemoved) })
 	})
+	warning, problem := levelWarning, levelProblem
+	if d.workstation { // a firewall may admit only the members, and their links may be faster
+		warning, problem = levelNotice, levelNotice
+	}
 	reached := 0
 	for _, u := range slices.Sorted(maps.Keys(peers)) {
 		took, err := reach(ctx, u)
@@ -148,11 +151,11 @@ func (d *doctor) checkPeerPorts(ctx context.Context, rows []memberStatus) {
 		case platform.Is(err, syscall.ECONNREFUSED) && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.label() == peers[u] && r.waitsBeforeListening() }):
 			d.add(levelNotice, "peer port", fmt.Sprintf("%s of %s is closed while that member waits", u, peers[u]), "see the finding for that member")
 		case err != nil && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.label() == peers[u] && r.State == "ok" }):
-			d.add(levelWarning, "peer port", fmt.Sprintf("%s of %s: %v", u, peers[u], err), "that member serves clients: check firewalls, DNS and its --listen-peer-urls")
+			d.add(warning, "peer port", fmt.Sprintf("%s of %s: %v", u, peers[u], err), "that member serves clients: check firewalls, DNS and its --listen-peer-urls")
 		case err != nil:
-			d.add(levelProblem, "peer port", fmt.Sprintf("%s of %s: %v", u, peers[u], err), "start that member; if it is running, check firewalls and its --listen-peer-urls")
+			d.add(problem, "peer port", fmt.Sprintf("%s of %s: %v", u, peers[u], err), "start that member; if it is running, check firewalls and its --listen-peer-urls")
 		case took > heartbeat:
-			d.add(levelWarning, "peer port", fmt.Sprintf("%s of %s took %v to connect", u, peers[u], took.Round(time.Millisecond)),
+			d.add(warning, "peer port", fmt.Sprintf("%s of %s took %v to connect", u, peers[u], took.Round(time.Millisecond)),
 				"on all members, set --heartbeat-interval above that time and --election-timeout to ten times the heartbeat interval")
 		default:
 			reached++

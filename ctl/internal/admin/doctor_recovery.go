@@ -23,7 +23,7 @@ func (d *doctor) checkRecovery() {
 	if d.config.ForceNewCluster {
 		d.add(levelWarning, "settings", "--force-new-cluster is set, which is meant for a single start", advice.For(reason.ForceFlagIgnored))
 	}
-	if members := d.knownMembers(); len(members) > 0 && !d.isWorkstation() {
+	if members := d.knownMembers(); len(members) > 0 && !d.describesNoMember() {
 		d.checkDiskOwner(members)
 		d.checkInitialCluster(members)
 	}

@@ -1,10 +1,14 @@
 package admin
 
 import (
+	"context"
 	"errors"
+	"net"
+	"net/url"
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -29,9 +33,38 @@ func (d *doctor) hasNoMember() bool {
 	return d.defaults && errors.Is(err, os.ErrNotExist)
 }
 
-// isWorkstation reports whether the default settings describe no member of the surveyed cluster. The working directory
-// can still have the data of an earlier experiment.
-func (d *doctor) isWorkstation() bool {
+// isWorkstation reports whether neither the settings nor an address of this machine belong to a surveyed member.
+func (d *doctor) isWorkstation(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	return d.describesNoMember() && !slices.ContainsFunc(d.rows, func(r memberStatus) bool { return isOnThisMachine(ctx, r.Endpoint) })
+}
+
+// isOnThisMachine reports whether an endpoint is a Unix socket, or has an address of this machine.
+func isOnThisMachine(ctx context.Context, endpoint string) bool {
+	if strings.HasPrefix(endpoint, "unix:") || strings.HasPrefix(endpoint, "unixs:") {
+		return true
+	}
+	if !strings.Contains(endpoint, "://") {
+		endpoint = "//" + endpoint
+	}
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return false
+	}
+	addresses, _ := net.DefaultResolver.LookupIP(ctx, "ip", u.Hostname()) // the survey reports an unknown name
+	own, _ := net.InterfaceAddrs()                                        // without the list, only loopback counts
+	return slices.ContainsFunc(addresses, func(ip net.IP) bool {
+		return ip.IsLoopback() || ip.IsUnspecified() || slices.ContainsFunc(own, func(a net.Addr) bool {
+			network, ok := a.(*net.IPNet)
+			return ok && network.IP.Equal(ip)
+		})
+	})
+}
+
+// describesNoMember reports whether the default settings describe no member of the surveyed cluster. The working
+// directory can still have the data of an earlier experiment.
+func (d *doctor) describesNoMember() bool {
 	if !d.defaults || d.hasNoMember() {
 		return d.defaults
 	}
@@ -43,8 +76,9 @@ func (d *doctor) isWorkstation() bool {
 // checkMachine examines the member's settings and disk, if there is a member.
 func (d *doctor) checkMachine() {
 	if d.hasNoMember() {
-		d.add(levelNotice, "settings", "no member settings were given, and "+d.dataDir()+" doesn't exist here, so only the cluster is examined",
-			"to examine a member's machine too, run doctor there with the member's --config-file, or with its flags after \"--\"")
+		d.add(levelNotice, "settings", "no member settings were given, and "+d.dataDir()+" doesn't exist here, so no member's settings or disk are examined",
+			"to examine those too, run doctor on a member's machine with the member's --config-file, or with its flags after \"--\"")
+		d.reportSettingsWarnings()
 		return
 	}
 	d.checkSettings()
