@@ -20,7 +20,7 @@ const defaultClientURL = "http://127.0.0.1:2379"
 
 // greet ends a member's start at a terminal with the member's address and the next command.
 func greet(s *server.Server, cfg server.Config) {
-	if !isTerminal(os.Stderr) {
+	if !isTerminal(os.Stderr) || !inForeground(os.Stderr) { // after `stty tostop`, a write would stop a background job
 		return
 	}
 	flushLog(s.Logger())

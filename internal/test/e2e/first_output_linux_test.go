@@ -136,6 +136,13 @@ func TestServerGreetsOnlyAtTerminal(t *testing.T) {
 		stop(j)
 	}
 
+	// wait returns 150 for a job that SIGTTOU has stopped.
+	background := d.run("set -m; stty tostop; "+serve+` --log-outputs member.log &
+until grep -qs 'ready to serve client requests' member.log; do sleep 0.1; done; kill -INT $!; wait $!`, true, 0)
+	if strings.Contains(background, "Holdfast serves") {
+		t.Errorf("a background job has printed the greeting:\n%s", background)
+	}
+
 	j := startJob(t, d.dir, serve, false, d.env...)
 	j.prints(t, "ready to serve client requests")
 	for accept, want := range map[string]string{"*/*": "404 page not found\n", "text/html,*/*;q=0.8": "  holdfast console --endpoints " + address + "\n"} {

@@ -242,7 +242,7 @@ var rules = map[string]rule{
 		"has the rules of exports and imports for the commands and the console, and no flags or prompts"},
 	"ctl/internal/serve": {[]string{"server", "server/api", "server/grpcproxy", "server/options", "server/replica", "server/tcpproxy", "wal",
 		"internal/base/logpipe", "internal/base/periodic", "internal/base/platform", "internal/cli/...", "internal/disk", "internal/member/capacity",
-		"internal/member/recovery", "internal/testbed/proc", "internal/member/reason", cobra, etcdClient, grpc, systemd, xterm, zap},
+		"internal/member/recovery", "internal/testbed/proc", "internal/member/reason", cobra, etcdClient, grpc, systemd, xsys, xterm, zap},
 		"starts servers and proxies; it imports no other group of commands"},
 
 	// The laboratory: simulation and fault injection.
