@@ -136,7 +136,7 @@ func TestServerGreetsOnlyAtTerminal(t *testing.T) {
 		stop(j)
 	}
 
-	// wait returns 150 for a job that SIGTTOU has stopped.
+	// A write to the terminal would stop this job with SIGTTOU.
 	background := d.run("set -m; stty tostop; "+serve+` --log-outputs member.log &
 until grep -qs 'ready to serve client requests' member.log; do sleep 0.1; done; kill -INT $!; wait $!`, true, 0)
 	if strings.Contains(background, "Holdfast serves") {
