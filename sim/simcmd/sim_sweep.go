@@ -29,9 +29,10 @@ syncs. All times are simulated. sim/scenarios/README.md defines the figures.
 FILE is a scenario file, a scenario of the library, or one of the experiments in
 docs/lab/experiments.md:%s
 
-The text output has the medians over the seeds, and with six seeds or more their 95%%
-confidence intervals. CSV has one record for each run and window, and JSON one line for
-each run. The output is the same for any number of workers.
+The text output has the medians over the seeds. At a terminal, with --intervals, and in the
+report, their 95%% confidence intervals follow, which need six seeds. CSV has one record for
+each run and window, and JSON one line for each run. The output is the same for any number
+of workers.
 
 A failed run doesn't stop the sweep, and its measurements count up to the failure. It has
 no figures for a window in which no time had passed by then. The exit code is that of
@@ -43,7 +44,10 @@ const sweepExample = `  holdfast sim sweep figure-16-top --report out
   holdfast sim sweep compare.txt --protocol ./paxos --protocol short-raft --report out`
 
 // sweepFlags are the flags of "holdfast sim sweep"; some are those of sim.
-type sweepFlags struct{ simFlags }
+type sweepFlags struct {
+	simFlags
+	intervals bool
+}
 
 func newSimSweep(sources *rebuild.Tree) *cobra.Command {
 	f := &sweepFlags{}
@@ -60,6 +64,7 @@ func newSimSweep(sources *rebuild.Tree) *cobra.Command {
 	fs.StringVar(&f.seeds, "seeds", "1..100", "run the seeds A..B, inclusive, or the single seed A")
 	fs.StringArrayVar(&f.params, "param", nil, "replace a parameter's values: NAME=VALUE,VALUE,... (may be repeated)")
 	fs.StringVarP(&f.output, "output", "o", "text", "text, csv or json")
+	fs.BoolVar(&f.intervals, "intervals", false, "add confidence intervals to the text output, also without a terminal")
 	fs.StringVar(&f.report, "report", "", "write an HTML report, and its plots as SVG files, to this directory")
 	fs.IntVar(&f.workers, "workers", runtime.NumCPU(), "number of concurrent runs")
 	fs.Lookup("workers").DefValue = "one for each core"
@@ -109,6 +114,9 @@ func (f *sweepFlags) checkNotEmpty(g *sweep.Grid) (empty error) {
 func (f *sweepFlags) prepare() (g *sweep.Grid, o sweep.Options, err error) {
 	if !slices.Contains([]string{"text", "csv", "json"}, f.output) {
 		return nil, o, errors.New("--output must be text, csv or json")
+	}
+	if f.intervals && f.output != "text" {
+		return nil, o, errors.New("CSV and JSON have single runs, and no confidence intervals: remove --intervals, or pass -o text")
 	}
 	if o.Workers = f.workers; o.Workers < 1 || o.Workers > 4096 {
 		return nil, o, errors.New("--workers must be 1 to 4096")
@@ -211,7 +219,11 @@ func (f *sweepFlags) at(g *sweep.Grid, p sweep.Point) *simFlags {
 // present prints the summary and writes the report.
 func (f *sweepFlags) present(c *cobra.Command, s *sweep.Summary) error {
 	if f.output == "text" {
-		for line := range strings.Lines(s.Text()) {
+		text := s.Text
+		if f.intervals || cli.IsTerminal(c.OutOrStdout()) {
+			text = s.TextWithIntervals
+		}
+		for line := range strings.Lines(text()) {
 			fmt.Fprintln(c.OutOrStdout(), cli.Visible(strings.TrimSuffix(line, "\n")))
 		}
 	}

@@ -51,6 +51,19 @@ func TestSweep(t *testing.T) {
 	}
 }
 
+func TestPipedSweepHasIntervalsOnlyOnRequest(t *testing.T) {
+	const scenario = "nodes 1\nclosing off\nprobe off\nput x 1\nmeasure w\nwait 100ms"
+	for flags, want := range map[string]bool{"": false, " --intervals": true} {
+		out, _, err := runOn(t, scenario, "sweep FILE --seeds 1..6"+flags)
+		if err != nil || !strings.Contains(out, "medians over the seeds") || strings.Contains(out, "confidence intervals") != want {
+			t.Errorf("flags %q: %v\n%s", flags, err, out)
+		}
+	}
+	if _, _, err := runOn(t, scenario, "sweep FILE --intervals -o csv"); cli.ExitCode(err) != cli.ExitUsage {
+		t.Errorf("--intervals with CSV: %v", err)
+	}
+}
+
 // A single run reports its measurements, with outages from a second run.
 func TestSimMeasures(t *testing.T) {
 	for args, want := range map[string]string{

@@ -149,6 +149,9 @@ func (s *Summary) addFailedRuns(t *page.Table) *page.Table {
 
 // addRuns appends a column if some run lacks one of a table's figures.
 func (s *Summary) addRuns(t *page.Table, window string, figures []string) *page.Table {
+	if s.omitRunCounts {
+		return t
+	}
 	if slices.ContainsFunc(s.points, func(p pointSummary) bool { return p.runsWith(window, figures) != fmt.Sprint(p.runs) }) {
 		s.addColumn(t, "runs measured", func(p *pointSummary) string { return p.runsWith(window, figures) })
 	}

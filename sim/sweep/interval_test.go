@@ -16,8 +16,8 @@ func TestIntervals(t *testing.T) {
 	s := summarize(t, g, Options{First: 1, Last: 20, Measure: invented})
 	table := s.intervalTables()[0]
 	for head, want := range map[string]string{"leaderless": "600 ms to 1.5 s", "mean of leaderless": "773 ms to 1.33 s"} {
-		if i := slices.Index(table.Head, head); i < 0 || table.Rows[0][i] != want || !strings.Contains(s.Text(), want) {
-			t.Errorf("want %s for %s:\n%s", want, head, s.Text())
+		if i := slices.Index(table.Head, head); i < 0 || table.Rows[0][i] != want || !strings.Contains(s.TextWithIntervals(), want) {
+			t.Errorf("want %s for %s:\n%s", want, head, s.TextWithIntervals())
 		}
 	}
 	lines, bars := s.draw(g.scenario.Plots[0])[0].(*page.Lines), s.draw(g.scenario.Plots[1])[0].(*page.Bars)
@@ -27,6 +27,17 @@ func TestIntervals(t *testing.T) {
 	for _, want := range []string{`<line class="error`, ">number of things<", "holdfast v9", "error bars are 95%"} {
 		if svg := svgOf(t, lines); !strings.Contains(svg, want) {
 			t.Errorf("the plot lacks %s:\n%s", want, svg)
+		}
+	}
+}
+
+// TestTextOfPassedRunsKeepsItsColumns: a run can pass and lack a figure, here because it has no latency.
+func TestTextOfPassedRunsKeepsItsColumns(t *testing.T) {
+	s := summarize(t, grid(t, "wait 1s", nil), Options{First: 1, Last: 6, Measure: invented})
+	s.points[0].samples[[2]string{"run", "p50"}] = []float64{1, 2, 3, 4}
+	for _, added := range []string{"runs measured", "confidence intervals"} {
+		if strings.Contains(s.Text(), added) || !strings.Contains(s.TextWithIntervals(), added) {
+			t.Errorf("want %q only in the second text:\n%s\n%s", added, s.Text(), s.TextWithIntervals())
 		}
 	}
 }

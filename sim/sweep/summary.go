@@ -22,6 +22,9 @@ type Summary struct {
 	windows []string // in order of their first appearance
 	points  []pointSummary
 	probes  []string // the different texts of probesText
+
+	emptyWindows  bool // no time passed in some window of some run
+	omitRunCounts bool // the tables lack the column of addRuns
 }
 
 type pointSummary struct {
@@ -61,6 +64,7 @@ func (s *Summary) Add(r *Run) {
 		if r.Failure == nil {
 			p.passed[w.Name]++
 		}
+		s.emptyWindows = s.emptyWindows || w.Empty
 		p.addFigures(w)
 		p.outcomes[w.Name] = p.outcomes[w.Name].with(w)
 		if r.Point < plottedMax {
@@ -274,10 +278,22 @@ func (s *Summary) tables() (list []*page.Table) {
 	return list
 }
 
-// Text returns the tables for a terminal.
+// Text returns the tables that scripts read, which keep their rows and columns from release to release. Only a sweep
+// with a failed run or a window without time says how many runs a figure rests on.
 func (s *Summary) Text() string {
+	stable := *s
+	stable.omitRunCounts = s.Failed == 0 && !s.emptyWindows
+	return s.text(stable.tables())
+}
+
+// TextWithIntervals returns the tables of the report, which include the confidence intervals.
+func (s *Summary) TextWithIntervals() string {
+	return s.text(append(s.tables(), s.intervalTables()...))
+}
+
+func (s *Summary) text(tables []*page.Table) string {
 	var b strings.Builder
-	for _, t := range append(s.tables(), s.intervalTables()...) {
+	for _, t := range tables {
 		fmt.Fprintf(&b, "%s\n%s\n", t.Title, t.Text())
 	}
 	for _, text := range s.remarks() {
