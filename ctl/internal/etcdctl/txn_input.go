@@ -5,6 +5,7 @@ package etcdctl
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,12 +25,14 @@ const txnBytesMax = 128 << 20
 type txnReader struct {
 	limited *io.LimitedReader
 	lines   *bufio.Reader
-	number  int // of the last line
+	number  int   // of the last line
+	invalid error // of the first line that can't be parsed
 }
 
 // ReadTxn reads the comparisons, the requests for success and the requests for failure. An empty line must end each
 // list, so that input which is cut off is never sent. With prompts, ReadTxn writes a heading there before each list, and
-// returns after the third list. If prompts is nil, only empty lines may follow.
+// returns after the third list. If prompts is nil, only empty lines may follow. An invalid line doesn't end the reading,
+// because the shell would run the rest of a paste.
 func ReadTxn(input io.Reader, prompts io.Writer) (*pb.TxnRequest, error) {
 	r := txnReader{limited: &io.LimitedReader{R: input, N: txnBytesMax}}
 	r.lines = bufio.NewReader(r.limited)
@@ -47,11 +50,14 @@ func ReadTxn(input io.Reader, prompts io.Writer) (*pb.TxnRequest, error) {
 		}
 		err := r.readList(list.add)
 		if errors.Is(err, io.EOF) {
-			return nil, fmt.Errorf("the input ends after %d of 3 empty lines: end the comparisons, the requests for success and the requests for failure with an empty line each", i)
+			err = fmt.Errorf("the input ends after %d of 3 empty lines: end the comparisons, the requests for success and the requests for failure with an empty line each", i)
 		}
 		if err != nil {
-			return nil, err
+			return nil, cmp.Or(r.invalid, err)
 		}
+	}
+	if r.invalid != nil {
+		return nil, r.invalid
 	}
 	if prompts != nil {
 		return txn, nil
@@ -83,8 +89,11 @@ func (r *txnReader) readList(add func(line string) error) error {
 		if err != nil || line == "" {
 			return err
 		}
+		if r.invalid != nil {
+			continue
+		}
 		if err := add(line); err != nil {
-			return fmt.Errorf("line %d: %w", r.number, err)
+			r.invalid = fmt.Errorf("line %d: %w", r.number, err)
 		}
 	}
 }

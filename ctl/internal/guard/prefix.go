@@ -1,5 +1,5 @@
-// Package guard has the protections that the commands which delete keys share: the signs of a mistyped prefix, the
-// question at a terminal, and the command that undoes a deletion.
+// Package guard has the protections that the commands which change keys share: the signs of a mistyped prefix, the
+// question at a terminal, the check for input that a terminal has cut, and the command that undoes a deletion.
 package guard
 
 import (

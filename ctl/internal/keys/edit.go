@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"time"
 
@@ -73,20 +74,21 @@ func (e *edit) run(cmd *cobra.Command, args []string) (err error) {
 	}
 	began := time.Now()
 	if err := d.runEditor(cmd, editor); err != nil {
-		return d.abandon(err)
+		return e.abandon(d, err)
 	}
 	value, err := d.read()
 	switch {
 	case err != nil:
-		return d.abandon(err)
+		return e.abandon(d, err)
 	case value == e.opened.Value:
 		return e.leaveUnchanged(d, time.Since(began))
 	case value == "":
-		return d.abandon(errors.New(`the text is empty: for an empty value use holdfast put KEY "", and to delete the key use holdfast del`))
+		return e.abandon(d, errors.New(`the text is empty: for an empty value use holdfast put KEY "", and to delete the key use holdfast del`))
 	}
 	revision, err := e.write(value)
 	if err != nil {
-		return e.keep(d, value, err)
+		d.trimTo(value)
+		return e.keep(d, err)
 	}
 	d.remove(cmd.ErrOrStderr())
 	return e.out.Print(map[string]any{"revision": revision, "changed": true}, "OK revision %d\n", revision)
@@ -187,15 +189,32 @@ func (e *edit) checkUnchanged(plan *keyspace.Plan) error {
 	return fmt.Errorf("nothing was written, because another client changed the key during the edit, at revision %d", e.latest.Mod)
 }
 
-// keep adds the next steps to the error of a write.
-func (e *edit) keep(d *draft, value string, cause error) error {
-	d.trimTo(value)
+// abandon returns the error of an edit that ends before the write.
+func (e *edit) abandon(d *draft, cause error) error {
+	cause = fmt.Errorf("nothing was written, because %w", cause)
+	text, err := d.read()
+	switch {
+	case d.inUse:
+	case errors.Is(err, os.ErrNotExist) || err == nil && (text == d.original || text == ""):
+		return d.discard(cause)
+	case err == nil:
+		d.trimTo(text)
+	}
+	return e.keep(d, cause)
+}
+
+// keep adds the next steps to the error of an edit whose text remains in the draft.
+func (e *edit) keep(d *draft, cause error) error {
 	key := []string{e.opened.Key}
 	flags := []string{"--if-revision", strconv.FormatInt(e.latest.Mod, 10)}
 	if e.latest.Lease != 0 {
 		flags = append(flags, "--lease", cli.LeaseID(e.latest.Lease).String())
 	}
 	file := guard.ShellWord(d.path)
-	return fmt.Errorf("%w\nYour text is in %s; delete that file when you are done.\n  to compare: %s | diff - %[2]s\n  to write:   %[4]s < %[2]s", cause, file,
-		guard.CommandLine(e.cmd, &e.Flags, "get", key, []string{"--raw"}), guard.CommandLine(e.cmd, &e.Flags, "put", key, flags))
+	write := guard.CommandLine(e.cmd, &e.Flags, "put", key, flags) + " < " + file
+	steps := fmt.Sprintf("  to compare: %s | diff - %s\n  to write:   %s", guard.CommandLine(e.cmd, &e.Flags, "get", key, []string{"--raw"}), file, write)
+	if errors.Is(cause, errDraftTooLarge) || errors.As(cause, new(*keyspace.TooLargeError)) {
+		steps = "The text can't be written at this size. Shorten the text in that file, and then run:\n  " + write
+	}
+	return fmt.Errorf("%w\nYour text is in %s; delete that file when you are done.\n%s", cause, file, steps)
 }

@@ -103,6 +103,8 @@ func (d *draft) runEditor(cmd *cobra.Command, editor string) error {
 	}
 }
 
+var errDraftTooLarge = errors.New("the text has more than 32 MiB, which no member accepts")
+
 // read returns the saved text, without a final line break unless the original has one.
 func (d *draft) read() (string, error) {
 	file, err := os.Open(d.path)
@@ -112,7 +114,7 @@ func (d *draft) read() (string, error) {
 	defer file.Close()
 	saved, err := io.ReadAll(io.LimitReader(file, valueBytesMax+1))
 	if len(saved) > valueBytesMax {
-		return "", fmt.Errorf("the text has more than %d MiB, which no member accepts", valueBytesMax>>20)
+		return "", errDraftTooLarge
 	}
 	text, terminated := strings.CutSuffix(string(saved), "\n")
 	switch {
@@ -138,16 +140,12 @@ func (d *draft) hasOtherFiles() bool {
 	return false
 }
 
-// abandon returns the error of an edit that ends before the write. It removes the draft only if the draft has no new text.
-func (d *draft) abandon(cause error) error {
-	text, err := d.read()
-	switch untouched := errors.Is(err, os.ErrNotExist) || err == nil && (text == d.original || text == ""); {
-	case !untouched || d.inUse:
-		return fmt.Errorf("nothing was written, because %w\nYour text is in %s; delete that file when you are done", cause, guard.ShellWord(d.path))
-	case d.hasOtherFiles():
-		return fmt.Errorf("nothing was written, because %w\nThe editor has left files in %s, which may have your text", cause, guard.ShellWord(d.dir))
+// discard returns the error of an edit whose file has no new text. It removes the draft unless the editor has left files.
+func (d *draft) discard(cause error) error {
+	if d.hasOtherFiles() {
+		return fmt.Errorf("%w\nThe editor has left files in %s, which may have your text", cause, guard.ShellWord(d.dir))
 	}
-	return errors.Join(fmt.Errorf("nothing was written, because %w", cause), os.RemoveAll(d.dir))
+	return errors.Join(cause, os.RemoveAll(d.dir))
 }
 
 func (d *draft) remove(stderr io.Writer) {

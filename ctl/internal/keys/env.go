@@ -62,7 +62,7 @@ func newEnv() *cobra.Command {
 		Long:  envHelp,
 		Example: `  holdfast env /app/ -- ./server
   holdfast env /shared/ /app/ --override PORT -- sh -c 'echo "$DB_HOST:$PORT"'`,
-		Args: checkEnvArgs,
+		Args: f.checkArgs,
 		RunE: cli.Run(f.run),
 	}
 	f.Bind(cmd)
@@ -71,12 +71,16 @@ func newEnv() *cobra.Command {
 	return cmd
 }
 
-func checkEnvArgs(cmd *cobra.Command, args []string) error {
+func (f *envFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	switch dash := cmd.ArgsLenAtDash(); {
-	case dash < 0 || dash == len(args):
-		return fmt.Errorf(`no command follows "--"; usage: %s; to print the variables, use "holdfast kv export PREFIX -o env --nested"`, cmd.UseLine())
-	case dash == 0:
+	case dash == 0 || len(args) == 0:
 		return fmt.Errorf("no PREFIX was given; usage: %s", cmd.UseLine())
+	case dash < 0 || dash == len(args):
+		if err := f.Discover(cmd.Context()); err != nil { // the advice names the endpoints
+			return err
+		}
+		export := guard.CommandLine(cmd, &f.Flags, "kv export", []string{asFolder(args[0])}, []string{"-o", "env", "--nested", "--leased"})
+		return fmt.Errorf("no command follows \"--\"; usage: %s; to print a prefix's variables, run:\n  %s", cmd.UseLine(), export)
 	case slices.ContainsFunc(args[:dash], guard.IsRoot): // as from a script's unset variable
 		return errors.New("a PREFIX names nothing, so the command would get every application's keys: pass a prefix such as /app/")
 	}
@@ -110,14 +114,20 @@ func (f *envFlags) run(cmd *cobra.Command, args []string) error {
 	return err
 }
 
+// asFolder completes a prefix, because /app must not select /application/.
+func asFolder(prefix string) string {
+	if guard.EndsInWord(prefix) {
+		return prefix + "/"
+	}
+	return prefix
+}
+
 // read collects the variables of all prefixes at one revision.
 func (f *envFlags) read(ctx context.Context, store keyspace.Store, prefixes []string) (err error) {
 	f.keyOf = map[string]string{}
 	var revision int64
 	for _, prefix := range prefixes {
-		if guard.EndsInWord(prefix) { // /app must not select /application/
-			prefix += "/"
-		}
+		prefix = asFolder(prefix)
 		before := len(f.variables)
 		revision, err = store.Scan(ctx, keyspace.Scope{Key: prefix, Prefix: true}, revision, func(e keyspace.Entry) error {
 			if err := f.add(e.Key[len(prefix):], e); err != nil {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -38,4 +40,12 @@ func TestEnvRefusals(t *testing.T) {
 	if os.Getpagesize() == 4096 { // the limit for one variable is 32 pages
 		holdfast.Expect(t, "env large/ -- false", cli.ExitNotExecutable, "large/x")
 	}
+}
+
+func TestEnvWithoutCommandNamesTheExport(t *testing.T) {
+	c := start(t)
+	must(c.Put(t.Context(), "/e/db/host", "h"))
+	must(c.Put(t.Context(), "/e/port", "1", clientv3.WithLease(must(c.Grant(t.Context(), 3600)).ID)))
+	_, advice, _ := strings.Cut(holdfast.Expect(t, "env /e", cli.ExitUsage), "\n  holdfast ")
+	holdfast.Expect(t, advice, 0, "DB_HOST=", "\nPORT=")
 }

@@ -276,5 +276,8 @@ func valueOf(args []string) (string, error) {
 	if len(b) > valueBytesMax {
 		return "", fmt.Errorf("standard input has more than %d MiB, and a value is limited by the server's --max-request-bytes, which is 1.5 MiB by default: check the input", valueBytesMax>>20)
 	}
+	if err := guard.CheckTyped(os.Stdin, b); err != nil {
+		return "", cli.ExitWith(cli.ExitData, fmt.Errorf("nothing was written: %w", err))
+	}
 	return string(b), err
 }

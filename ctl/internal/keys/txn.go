@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,8 @@ mod("KEY") = "7". A key that doesn't exist has create("KEY") = "0". The requests
   get KEY [END]   --prefix, --from-key, --rev N, --limit N, --keys-only, ...
 
 Put quotes around a word that has spaces. Double quotes decode escapes such as \n and \xff.
-Input that etcdctl would partly ignore, such as a word after VALUE, is refused.
+Input that etcdctl would partly ignore, such as a word after VALUE, is refused. So is a line
+that reaches a terminal's length limit. Errors are reported after the third empty line.
 
 Exit codes: 0 after SUCCESS and also after FAILURE, as in etcdctl; 1 the request was refused,
 64 invalid command line, 65 invalid input, 69 no response, so the outcome may be unknown.`
@@ -99,7 +101,11 @@ func (f *txnFlags) read(cmd *cobra.Command) (*pb.TxnRequest, error) {
 		prompts = cmd.ErrOrStderr()
 		fmt.Fprintln(prompts, `End each list with an empty line. A comparison looks like value("KEY") = "VALUE". Ctrl-C cancels.`)
 	}
-	txn, err := etcdctl.ReadTxn(cmd.InOrStdin(), prompts)
+	var text bytes.Buffer
+	txn, err := etcdctl.ReadTxn(io.TeeReader(cmd.InOrStdin(), &text), prompts)
+	if err := guard.CheckTyped(cmd.InOrStdin(), text.Bytes()); err != nil { // a cut can also cause a syntax error
+		return nil, err
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -29,9 +30,26 @@ func TestCopyAndMove(t *testing.T) {
 		holdfast.Expect(t, command+"a a --overwrite", cli.ExitUsage, "the same key")
 	}
 	f.want("", map[string]string{"a": "1", "b": "2"})
-	holdfast.Expect(t, "kv mv a b --overwrite", 0)
-	holdfast.Expect(t, "kv cp b c", 0)
+	notice := " got the lease " + cli.LeaseID(lease.ID).String()
+	holdfast.ExpectStderr(t, "kv mv a b --overwrite", "The key b"+notice)
+	holdfast.ExpectStderr(t, "kv cp b c", "The key c"+notice)
 	f.want("", map[string]string{"b": "1", "c": "1"})
 	f.check(f.Revoke(t.Context(), lease.ID))
 	f.want("", map[string]string{})
+}
+
+func TestFolderAsDestinationIsRefused(t *testing.T) {
+	f := start(t)
+	f.check(f.Put(t.Context(), "/d/m", "1"))
+	f.check(f.Put(t.Context(), "/f/m", "replaced"))
+	for _, line := range []string{"kv cp /d/m /e/", "kv mv /d/m /f/ --overwrite"} {
+		_, advice, _ := strings.Cut(holdfast.Expect(t, line, cli.ExitUsage, "ends with a slash"), "\n  holdfast ")
+		holdfast.Expect(t, advice, 0, "OK revision")
+	}
+	holdfast.Expect(t, "kv mv /e/m /e/", cli.ExitUsage, "already below")
+	f.check(f.Put(t.Context(), "/folder/", ""))
+	holdfast.Expect(t, "kv mv /folder/ /other/", 0)
+	f.want("", map[string]string{"/e/m": "1", "/f/m": "1", "/other/": ""})
+	holdfast.Expect(t, "kv mv /e/ /z/", cli.ExitNo, "see --help")
+	holdfast.Expect(t, "kv mv --help", 0, "To rename a prefix")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/ctl/internal/transfer"
@@ -125,6 +126,9 @@ func readImport(cmd *cobra.Command, o *transfer.Import, name string) (*keyfile.F
 	content, err := io.ReadAll(io.LimitReader(in, keyfile.BytesMax+1))
 	if err != nil {
 		return nil, err
+	}
+	if err := guard.CheckTyped(in, content); err != nil {
+		return nil, cli.ExitWith(cli.ExitData, &applyError{err: fmt.Errorf("%s: %w", keyspace.Text(name), err)})
 	}
 	file, err := o.Parse(cmd.ErrOrStderr(), name, content)
 	if err != nil {

@@ -28,7 +28,8 @@ the other members keep running. To start all exited members again, send SIGUSR1 
 command's process. Windows has no such signal.
 
 The first member, n1, serves clients on --port and peers on the next port. Each
-further member's ports are 10 higher.`
+further member's ports are 10 higher. To use a --data-dir again, pass the same --port
+and --nodes.`
 
 // localOptions are the flags of "holdfast local".
 type localOptions struct {
@@ -102,6 +103,25 @@ func (o *localOptions) checkPorts() error {
 		}
 	}
 	return nil
+}
+
+// reuseAdvice returns the text for a slow start on the data of an earlier run, or "" if there is no such data.
+func (o *localOptions) reuseAdvice() string {
+	members := 0
+	for ; ; members++ {
+		if _, err := os.Stat(filepath.Join(o.dataDir, o.name(members))); err != nil {
+			break
+		}
+	}
+	if members == 0 {
+		return ""
+	}
+	return fmt.Sprintf(`
+The cluster is not ready yet. %s has the data of an earlier run with --nodes %d, and the members
+look for each other at that run's ports. If you have changed --port or --nodes, press Ctrl-C, and
+pass the earlier values, or another --data-dir for a new cluster.
+
+`, o.dataDir, members)
 }
 
 func (o *localOptions) name(i int) string   { return fmt.Sprintf("n%d", i+1) }

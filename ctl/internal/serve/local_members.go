@@ -46,6 +46,7 @@ func (c *localCluster) run(ctx context.Context) error {
 	defer signal.Stop(restarts)
 	defer c.lines.release(everyLine)
 	defer func() { stopChildren(c.children, childStopTimeout) }()
+	advice := c.reuseAdvice() // before the members create their directories
 	for i := range c.nodes {
 		started, err := c.start(i)
 		if err != nil {
@@ -57,6 +58,7 @@ func (c *localCluster) run(ctx context.Context) error {
 	for {
 		select {
 		case <-ready:
+			slow = nil
 			if c.terminal && canRestart {
 				c.restart = fmt.Sprint("kill -USR1 ", os.Getpid())
 			}
@@ -64,6 +66,7 @@ func (c *localCluster) run(ctx context.Context) error {
 			c.lines.write(c.summary())
 		case <-slow:
 			c.lines.release(everyLine)
+			c.lines.write(advice)
 		case i := <-c.exits:
 			if ctx.Err() != nil { // a supervisor may signal the members too
 				continue

@@ -3,6 +3,8 @@ package serve
 import (
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -36,6 +38,21 @@ func TestLocalPrintsConsoleCommand(t *testing.T) {
 	<-c.whenReady(t.Context())
 	if want := "\n  holdfast console --endpoints " + address + "\n"; !strings.Contains(c.summary(), want) {
 		t.Errorf("the summary lacks %q:\n%s", want, c.summary())
+	}
+}
+
+func TestLocalExplainsReusedData(t *testing.T) {
+	o := localOptions{nodes: 1, dataDir: t.TempDir()}
+	if advice := o.reuseAdvice(); advice != "" {
+		t.Errorf("an empty directory gets the advice %q", advice)
+	}
+	for _, name := range []string{"n1", "n2", "n3"} {
+		if err := os.Mkdir(filepath.Join(o.dataDir, name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if advice := o.reuseAdvice(); !strings.Contains(advice, "--nodes 3") || !strings.Contains(advice, "--port") {
+		t.Errorf("the data of three members gets the advice %q", advice)
 	}
 }
 
