@@ -58,7 +58,10 @@ func (s *abortStep) liftOld(ctx context.Context) error {
 	}
 	defer c.close()
 	if j.ConfirmedTerm != 0 && c.term != j.ConfirmedTerm && !s.discardNew && !j.in(aborting, aborted) {
-		return fmt.Errorf("%s has restarted or held an election since the confirmation, so %s may have run: if nobody has disarmed the alarm there, it has accepted no write, and you can add --discard-new-cluster", j.From, j.to())
+		return fmt.Errorf("%s has restarted or held an election since the confirmation, so %s may have run: if its data came from this migration's snapshot, and nobody has disarmed the alarm there, it has accepted no write, and you can add --discard-new-cluster", j.From, j.to())
+	}
+	if _, err := ask(c.members[0], c.members[0].UserList); denied(err) { // an abort without the role root must not change the phase
+		return err
 	}
 	f := fence(j.Fence)
 	raised := !f.absentFrom(c)

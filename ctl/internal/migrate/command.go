@@ -26,9 +26,9 @@ reads, watches and keep-alives continue. /health and /readyz fail meanwhile.
   1. check     on every machine, with the member's settings (only towards Holdfast)
   2. prepare   fences the old cluster, and saves DIR/snapshot.db
   3.           on every machine: holdfast import, or etcdutl snapshot restore, of that file
-  4. confirm   verifies that the old cluster still equals the snapshot
-  5.           on every machine, at once: kill the old member, and start the new member
-  6. finish    compares the new cluster with the old cluster, and allows writes
+  4. confirm   verifies that the old cluster still equals the snapshot; then, on every
+               machine at once, kill the old member, and start the new member
+  5. finish    compares the new cluster with the old cluster, and allows writes
 
 Before finish, abort allows writes on the old cluster again. Run prepare, confirm, finish
 and abort on one machine, with the same DIR, and as the user root if auth is enabled. Each

@@ -164,7 +164,7 @@ func (s *step) compare(c *cluster) error {
 func (s *finishStep) acceptUnfenced(c *cluster) error {
 	j := s.journal
 	if err := importedFence.checkNoCorruption(c); err != nil {
-		return cli.ExitWith(cli.ExitData, fmt.Errorf("%w: check --endpoints, and that the new cluster runs %s", err, j.to()))
+		return cli.ExitWith(cli.ExitData, fmt.Errorf("%w: check --endpoints, and that the new cluster runs %s on directories that were created from %s", err, j.to(), j.snapshotFile()))
 	}
 	for _, m := range c.members {
 		objection, err := m.objection(j.New)

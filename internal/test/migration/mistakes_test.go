@@ -101,6 +101,16 @@ func TestAbortLiftsOnlyItsOwnFence(t *testing.T) {
 	})
 }
 
+func TestRefusedAbortChangesNothing(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, "3.7", 1)
+	dir := filepath.Join(t.TempDir(), "migration")
+	s.exits(0, "", "migrate", "prepare", dir)
+	s.exits(1, "permission denied", "migrate", "abort", dir, "--user=app:"+password("app"))
+	s.expectFenced()
+	s.exits(0, "", "migrate", "confirm", dir)
+}
+
 func TestConfirmFindsChangesBehindTheFence(t *testing.T) {
 	onEachVersion(t, func(t *testing.T, s *site, dir string) {
 		s.exits(0, "", "migrate", "prepare", dir)
