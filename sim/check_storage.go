@@ -30,6 +30,10 @@ func (ck *nodeChecker) checkStarted(s *recovery.Started) {
 		ck.beginEmptyLog() // the disk is still a reverted disk
 	case s.Rejoined || bound.Incarnation == found.Incarnation: // an earlier start may have crashed just after it rejoined
 		ck.rejoined()
+	case ck.misled.asked && ck.admittedAs(found.Incarnation):
+		// The new log was unreadable for a while, so the member has asked to rejoin again, and that request has taken effect.
+		ck.rejoined()
+		ck.misled.asked = true
 	}
 	n.incarnation, ck.waitedWith = found.Incarnation, nil
 	ck.checkRecovered(repaired)
@@ -68,6 +72,14 @@ func (ck *nodeChecker) beginEmptyLog() {
 	ck.checkSetAside(ck.waitedWith)
 	ck.loseDisk()
 	ck.shadow.init()
+}
+
+// admittedAs reports whether a committed configuration has ever listed the member with this disk ID.
+func (ck *nodeChecker) admittedAs(found raft.Incarnation) bool {
+	return slices.ContainsFunc(ck.n.w.oracle.configs, func(c committedConfig) bool {
+		m, _ := c.config.Find(ck.n.id)
+		return m.Incarnation == found
+	})
 }
 
 // repeatsRejoin reports whether a reverted disk has completed a rejoin that its original had completed too, because the
