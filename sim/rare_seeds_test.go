@@ -11,6 +11,7 @@ func TestRareSeeds(t *testing.T) {
 	}{
 		{"a successor on slow disks is deposed before it commits", 2601633545},
 		{"a rejoin's new log becomes readable after a second request to rejoin", 2601634055},
+		{"a snapshot of bad memory is loaded only at the second start", 2601634404},
 		{"a full follower accepts a snapshot while its own is due", 2601636106},
 		{"a scrub heals a disk that is too full for a start", 2601642089},
 		{"a reverted disk completes a rejoin again", 2601645141},
