@@ -76,7 +76,7 @@ func TestExpiredTokenStaysExpired(t *testing.T) {
 	t.Parallel()
 	c := newTokenCluster(t, func(cfg *Config) { cfg.AuthTokenTTL = 1 })
 	text := c.rootToken()
-	_, digits, _ := strings.Cut(text, ".")
+	_, digits, _ := strings.Cut(text, "..")
 	index, err := strconv.ParseUint(digits, 10, 64)
 	succeeds(t)(index, err)
 	c.await("a record of the expiry", func() bool {
