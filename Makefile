@@ -174,7 +174,7 @@ test-32-bit: ## the tests that start with old clocks and counters, in a 32-bit b
 test-browser: ## the explorer and the console in Chromium, and eslint and tsc on their scripts (needs Node)
 	npm --prefix internal/test/browser ci
 	npm --prefix internal/test/browser run check
-	$(GO) test -C internal/test/browser -count=1 .
+	$(GO) test -C internal/test/browser -count=1 -timeout 40m .
 
 # Beside the other packages on two cores, ./sim alone takes more than an hour.
 race: ## every test with the race detector, including the simulator (slow)
