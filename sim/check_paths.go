@@ -59,15 +59,26 @@ func (w *World) checkPaths(following []process, what string, watch func()) {
 	if !w.plan.relay || w.elected.newest != term || !slices.ContainsFunc(following, func(p process) bool { return p.n == leader }) {
 		return
 	}
-	linked := func(a, b *Node) bool { return w.net.dialable(a.id, b.id) || w.net.dialable(b.id, a.id) }
 	for _, p := range following {
 		switch n := p.n; {
 		case w.net.dialable(leader.id, n.id) && w.net.dialable(n.id, leader.id):
-		case !slices.ContainsFunc(following, func(via process) bool { return linked(leader, via.n) && linked(via.n, n) }):
+		case !slices.ContainsFunc(following, func(via process) bool { return w.linked(leader, via.n) && w.linked(via.n, n) }):
 		case n.last.commit > before[n.id]:
 			w.count.add(countIndirect)
 		default:
 			w.fail(Stuck, "V2 members within two links of the leader keep up", uint8(n.id), "n%d commits nothing under %s; %s", n.id, what, w.clusterStatus())
 		}
 	}
+}
+
+// linked reports whether one of two members can dial the other.
+func (w *World) linked(a, b *Node) bool {
+	return w.net.dialable(a.id, b.id) || w.net.dialable(b.id, a.id)
+}
+
+// exchangeFrames reports whether frames pass in both directions between two members. If a firewall blocks both dials,
+// the frames need a running member as a relay.
+func (w *World) exchangeFrames(a, b *Node) bool {
+	relays := func(via *Node) bool { return w.linked(a, via) && w.linked(via, b) }
+	return w.net.openBothWays(a.id, b.id) && (w.linked(a, b) || slices.ContainsFunc(w.live(), relays))
 }

@@ -14,6 +14,7 @@ func TestRareSeeds(t *testing.T) {
 		{"a snapshot of bad memory is loaded only at the second start", 2601634404},
 		{"a full follower accepts a snapshot while its own is due", 2601636106},
 		{"a scrub heals a disk that is too full for a start", 2601642089},
+		{"the only relay across a firewall is down", 2601643353},
 		{"a reverted disk completes a rejoin again", 2601645141},
 	} {
 		t.Run(c.name, func(t *testing.T) {
