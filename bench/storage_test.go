@@ -39,7 +39,7 @@ func TestStoragePlots(t *testing.T) {
 	}
 	results = append(results, harness.NewResult(&harness.Case{}))
 	got := fmt.Sprint(storagePlots(cases, results)[0].(*page.Lines).Series)
-	if want := "[{holdfast [{16 5 } {64 2 } {256 NaN }]} {etcd (default) [{16 3 } {256 3 }]}]"; got != want {
+	if want := "[{holdfast [{16 5 0 0 } {64 2 0 0 } {256 NaN 0 0 }]} {etcd (default) [{16 3 0 0 } {256 3 0 0 }]}]"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
