@@ -31,9 +31,15 @@ func TestV2KeysStayBehind(t *testing.T) {
 				c.expectV2Warning("only members")
 				c.v2("PUT service/db/config?value=x", "PUT service/db/leader?value=x&ttl=3600", "POST tasks?value=x")
 				c.expectV2Warning("new keys")
-				c.v2("DELETE service/db/config", "PUT service/db/leader?refresh=true&ttl=1", "PUT tasks?dir=true&prevExist=true&ttl=1")
-				poll.Until(t, "the keys' expiry", func() bool { return len(c.v2Keys()) == 0 })
+				c.v2("DELETE service/db/config", "PUT service/db/leader?refresh=true&ttl=1", "DELETE tasks?recursive=true")
+				c.v2("PUT cache?dir=true&ttl=2", "PUT cache/a?value=x&ttl=30") // the key's own TTL counts if the directory expires first
+				c.awaitV2Keys()
 				c.expectV2Warning("deleted and expired keys")
+				if version == "3.5" { // etcd 3.4 lets the directory expire, and the warning is then needless
+					c.v2("PUT queue/a?value=x", "PUT queue?dir=true&prevExist=true&ttl=1", "PUT clock?value=x&ttl=1")
+					c.awaitV2Keys("/queue/a")
+					c.expectV2Warning("a directory's refused TTL")
+				}
 				c.v2(randomV2Requests(400)...)
 				c.expectV2Warning("random requests")
 			})
@@ -78,6 +84,11 @@ func (c *cluster) v2Keys() (keys []string) {
 		}
 	}
 	return keys
+}
+
+func (c *cluster) awaitV2Keys(want ...string) {
+	c.t.Helper()
+	poll.Until(c.t, "the other keys' expiry", func() bool { return slices.Equal(c.v2Keys(), want) })
 }
 
 var v2Example = regexp.MustCompile(`warning: etcd's v2 store has keys \(about (.*?)\)`)

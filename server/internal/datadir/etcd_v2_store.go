@@ -101,8 +101,15 @@ func (s *v2Store) put(name string, r *fields) {
 	if !node.permitsPut(r) {
 		return
 	}
-	if node == nil {
+	var expiry time.Time
+	if at := int64(r[v2Expiration].number); at != 0 {
+		expiry = time.Unix(0, at)
+	}
+	switch {
+	case node == nil:
 		node = s.create(name)
+	case node.Children != nil: // etcd 3.4 changes a directory's TTL, and etcd 3.5 refuses
+		expiry = laterExpiry(node.ExpireTime, expiry)
 	}
 	if r[v2Dir].number != 0 && r[v2PrevExist].number == 0 {
 		*node = *newV2Directory()
@@ -110,10 +117,15 @@ func (s *v2Store) put(name string, r *fields) {
 	if r[v2Refresh].number == 0 {
 		node.Value = string(r[v2Value].bytes)
 	}
-	node.ExpireTime = time.Time{}
-	if at := int64(r[v2Expiration].number); at != 0 {
-		node.ExpireTime = time.Unix(0, at)
+	node.ExpireTime = expiry
+}
+
+// laterExpiry returns the later of two times, of which zero means never.
+func laterExpiry(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && a.After(b) {
+		return a
 	}
+	return b
 }
 
 // permitsPut reports whether a PUT succeeds on a node, which is nil if the path doesn't exist.

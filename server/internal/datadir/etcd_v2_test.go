@@ -10,11 +10,15 @@ import (
 
 // v2Request is an entry with a request of the v2 API. The numbered fields are set to 1.
 func v2Request(index uint64, method, path string, numbers ...protowire.Number) walRecord {
+	return walRecord{recordEntry, message(encodeV2(method, path, numbers), entryRequest, 2, index)}
+}
+
+func encodeV2(method, path string, numbers []protowire.Number) []byte {
 	request := protowire.AppendString(protowire.AppendTag(message([]byte(method), 7), v2Path, protowire.BytesType), path)
 	for _, n := range numbers {
 		request = protowire.AppendVarint(protowire.AppendTag(request, n, protowire.VarintType), 1)
 	}
-	return walRecord{recordEntry, message(request, entryRequest, 2, index)}
+	return request
 }
 
 // The package internal/test/migration compares with etcd's own files. These cases are hard to cause there.
@@ -32,6 +36,30 @@ func TestV2Keys(t *testing.T) {
 		database := writeFolder(t, "3.4.0", files).Path()
 		if got, want := V2Keys(database, filepath.Join(database, "..", "..", "separate")), []string{"/_hidden", "/lock"}; !slices.Equal(got, want) {
 			t.Errorf("%s: the keys are %q, want %q", name, got, want)
+		}
+	}
+}
+
+// timedV2Request is a request with one time, in a field such as v2Expiration. The flags are set to 1.
+func timedV2Request(method, path string, field protowire.Number, nanoseconds uint64, flags ...protowire.Number) []byte {
+	request := encodeV2(method, path, flags)
+	return protowire.AppendVarint(protowire.AppendTag(request, field, protowire.VarintType), nanoseconds)
+}
+
+// etcd 3.4 changes the TTL of a directory, and etcd 3.5 refuses. The directory's keys count while either version has them.
+func TestV2DirectoryKeepsItsLongerTTL(t *testing.T) {
+	const never, now = 0, 50
+	for _, c := range []struct {
+		created, updated uint64
+		keys             int
+	}{{never, 10, 1}, {90, 10, 1}, {10, 90, 1}, {10, never, 1}, {10, 20, 0}, {20, 10, 0}} {
+		store := v2Store{Root: *newV2Directory()}
+		store.apply(timedV2Request("PUT", "/1/tasks", v2Expiration, c.created, v2Dir))
+		store.apply(timedV2Request("PUT", "/1/tasks/a", v2Expiration, never))
+		store.apply(timedV2Request("PUT", "/1/tasks", v2Expiration, c.updated, v2Dir, v2PrevExist))
+		store.apply(timedV2Request("SYNC", "", v2Time, now))
+		if got := store.keys(); len(got) != c.keys {
+			t.Errorf("expiry at %d, then at %d: the keys are %q, want %d", c.created, c.updated, got, c.keys)
 		}
 	}
 }
