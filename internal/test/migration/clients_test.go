@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
@@ -141,19 +142,34 @@ func (c *liveClients) write(ctx context.Context, client *clientv3.Client) {
 	})
 }
 
-// startWatcher opens one watch, which the client resumes by itself.
+// startWatcher opens one watch, which the client resumes by itself. Only etcd's refusal of a new token opens another watch:
+// a member of etcd can check a token before that member has applied the login.
 func (c *liveClients) startWatcher(client *clientv3.Client) {
-	responses := client.Watch(c.site.t.Context(), "app/written/", clientv3.WithPrefix(), clientv3.WithRev(1))
 	go func() {
-		for response := range responses {
-			c.mu.Lock()
-			c.watchErr = response.Err()
-			for _, e := range response.Events {
-				c.events = append(c.events, fmt.Sprint(string(e.Kv.Key), "@", e.Kv.ModRevision))
+		for next := int64(1); ; {
+			var err error
+			next, err = c.watchFrom(client, next)
+			if err == nil || !strings.Contains(err.Error(), rpctypes.ErrInvalidAuthToken.Error()) || !c.site.onEtcd.Load() {
+				return
 			}
-			c.mu.Unlock()
 		}
 	}()
+}
+
+// watchFrom records events until the watch ends, and returns the revision after the last event.
+func (c *liveClients) watchFrom(client *clientv3.Client, revision int64) (next int64, err error) {
+	next = revision
+	for response := range client.Watch(c.site.t.Context(), "app/written/", clientv3.WithPrefix(), clientv3.WithRev(revision)) {
+		err = response.Err()
+		c.mu.Lock()
+		c.watchErr = err
+		for _, e := range response.Events {
+			c.events = append(c.events, fmt.Sprint(string(e.Kv.Key), "@", e.Kv.ModRevision))
+			next = e.Kv.ModRevision + 1
+		}
+		c.mu.Unlock()
+	}
+	return next, err
 }
 
 func (c *liveClients) startHolders(client *clientv3.Client) {

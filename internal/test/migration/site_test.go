@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -25,6 +26,8 @@ type site struct {
 	secure *tls.Config
 	// serving is the installation that runs, or ran last.
 	serving installation
+	// onEtcd tells other goroutines whether that installation is etcd's.
+	onEtcd atomic.Bool
 }
 
 // installation is a server with its data directories.
@@ -77,6 +80,7 @@ func (s *site) switchTo(next installation) {
 		m.SetExtra("--data-dir="+filepath.Join(m.Dir, next.name), "--initial-cluster-token="+next.name)
 	}
 	s.serving = next
+	s.onEtcd.Store(next.server != holdfast)
 	check(s.t, s.StartAll())
 }
 
