@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"testing"
 )
 
@@ -72,6 +73,9 @@ expect value x 1
 // the whole member, until the story ends before the operation comes. (Packages
 // wal and snapshot have such tests for themselves.)
 func TestEveryCrashPoint(t *testing.T) {
+	if *everyOp {
+		debug.SetGCPercent(1000) // thousands of runs allocate much and keep little
+	}
 	for name, story := range crashStories {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -92,7 +92,7 @@ var checks = []check{
 		name: "sim-networks", subject: peers, seeds: 5000,
 		command: figure + "networks; bin/holdfast sim operators --networks --seeds $SEEDS",
 	},
-	{name: "crash-points", subject: engine, command: "go test -count=1 -timeout 0 ./sim -run TestEveryCrashPoint -args -every-op"},
+	{name: "crash-points", subject: engine, command: "go test -count=1 -timeout 0 -v ./sim -run TestEveryCrashPoint -args -every-op"},
 	{name: "search", subject: "raft, sim search", command: figure + "search"},
 	{name: "admission", subject: "how requests wait, the cost of an operation", seeds: 2000},
 	{name: "torture", subject: engine + ", " + peers + ", grpc-proxy"},
