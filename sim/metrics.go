@@ -130,8 +130,8 @@ func (w *Window) Throughput() float64 {
 	return float64(w.Acknowledged) / w.Duration().Seconds()
 }
 
-// outagesKnown reports whether the probes had any time to find an outage.
-func (w *Window) outagesKnown() bool { return w.Probed && w.ProbedFor > 0 }
+// outagesKnown reports whether the window's outages are measurements.
+func (w *Window) outagesKnown() bool { return w.Probed && !w.Empty }
 
 // Unit is the unit of a [Figure].
 type Unit uint8
@@ -150,7 +150,7 @@ type Figure struct {
 	// Label describes the figure on the axis of a plot.
 	Label string
 	// Of returns the value, or false if the window has none: a latency needs an acknowledged
-	// request, an outage needs time with probes, and an empty window has only its duration.
+	// request, an outage needs probes, and an empty window has only its duration.
 	Of func(*Window) (float64, bool)
 }
 

@@ -203,12 +203,19 @@ func TestSurvivorsAreCounted(t *testing.T) {
 	}
 }
 
-// A passed run has no figure of outages for such a window, which the piped text must say too.
-func TestInstantWindowIsCounted(t *testing.T) {
-	const text = "param before 1ms 2s\nelection 100ms\nprobe put\nclosing off\nwait $before\nmeasure w\nwait until leader\nend w"
-	s := summarize(t, grid(t, text, nil), Options{First: 1, Last: 1})
-	if got := s.Text(); s.Failed > 0 || !strings.Contains(got, "1 (unavailable: 0)") {
-		t.Errorf("%d runs failed:\n%s", s.Failed, got)
+// A passed run without downtime counts as 0 s. Otherwise the mean would cover only the runs with an outage.
+func TestInstantWindowHasNoOutage(t *testing.T) {
+	for _, probe := range []string{"probe put\n", ""} { // without that line, a second run has the probes
+		text := "election 100ms\n" + probe + "closing off\nwait 2s\nmeasure w\nwait until leader\nend w"
+		s := summarize(t, grid(t, text, nil), Options{First: 1, Last: 1})
+		for _, figure := range []string{"unavailable", "longest-outage", memberFigure(1)} {
+			if got := s.points[0].median("w", figure); got != 0 {
+				t.Errorf("with %q, the median of %s is %v", probe, figure, got)
+			}
+		}
+		if got := s.Text(); s.Failed > 0 || strings.Contains(got, "runs measured") {
+			t.Errorf("%d runs failed:\n%s", s.Failed, got)
+		}
 	}
 }
 

@@ -23,7 +23,6 @@ type Summary struct {
 	points  []pointSummary
 	probes  []string // the different texts of probesText
 
-	emptyWindows  bool // no time passed in some window of some run
 	omitRunCounts bool // the tables lack the column of addRuns
 	repeatSpreads bool // plots of one figure don't share the table of its distribution
 }
@@ -65,7 +64,6 @@ func (s *Summary) Add(r *Run) {
 		if r.Failure == nil {
 			p.passed[w.Name]++
 		}
-		s.emptyWindows = s.emptyWindows || w.From == w.To
 		p.addFigures(w)
 		p.outcomes[w.Name] = p.outcomes[w.Name].with(w)
 		if r.Point < plottedMax {
@@ -283,10 +281,10 @@ func (s *Summary) tables() (list []*page.Table) {
 }
 
 // Text returns the tables that scripts read, which keep their rows and columns from release to release. Only a sweep
-// with a failed run or a window without time says how many runs a figure rests on.
+// with a failed run says how many runs a figure rests on.
 func (s *Summary) Text() string {
 	stable := *s
-	stable.omitRunCounts = s.Failed == 0 && !s.emptyWindows
+	stable.omitRunCounts = s.Failed == 0
 	stable.repeatSpreads = true
 	return s.text(stable.tables())
 }
