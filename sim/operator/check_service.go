@@ -87,6 +87,14 @@ func (p *process) soleVoter() bool {
 	return config != nil && config.Quorum(func(id raft.NodeID) bool { return uint64(id) == p.volume.Member })
 }
 
+// hasJoiner reports whether a future voter of p's cluster runs beside p, and is catching up.
+func (p *process) hasJoiner() bool {
+	return slices.ContainsFunc(p.w.running(), func(other *process) bool {
+		row, _ := p.volume.last.rowAt(other.machine)
+		return row.Joining && other.Config.Cluster == p.Config.Cluster && other.Config.Member == row.ID
+	})
+}
+
 // votersBeside counts the voters of p's cluster, except for the voter that is listed at the address of other.
 func (p *process) votersBeside(other *process) (count int) {
 	for _, m := range p.w.machines {
@@ -115,7 +123,7 @@ func (w *world) observeExit(p *process, err error) {
 		return
 	}
 	hasQuorum := func(q *process) bool { // a recent commit counts, because the leader may change while a response is in flight
-		return !q.soleVoter() && (q.Replica.Core.Status().Leader != 0 || q.volume.known.committed > w.now-tick)
+		return (!q.soleVoter() || q.hasJoiner()) && (q.Replica.Core.Status().Leader != 0 || q.volume.known.committed > w.now-tick)
 	}
 	if p.soleVoter() && slices.ContainsFunc(w.rivals(p, tick), func(q *process) bool { return hasQuorum(q) && q.mayStop(p) }) {
 		w.suspect[p.volume.Incarnation] = true

@@ -62,6 +62,8 @@ var named = []struct{ name, text string }{
 	// The other cluster stops a sole voter before its members have caught up, after "recover" and after reverted disks.
 	{"superseded-by-recovery", "grown seed=1861: force 1 +398ms; stop 3 +76ms; copy 1 +0s; add 3 +0s; fuse 3 +91ms; put +1.333s; write +8ms; stop 1,2,3 +504ms; wipe 1,3 +0s; put +3ms; isolate 1 +1ms; recover 2 +668ms; put +217ms; heal +342ms; fuse 2 +0s"},
 	{"superseded-by-resumption", "fresh seed=2142 wal-dir: add 4 +14ms; revert 3 +37ms; fuse all +77ms; add 4 +3ms; heal +0s; terminate 4; fuse 2 +0s; revert 2,3,4 +50ms; start 4 +29ms; fuse 2; force 4 +1ms; copy 4 +0s; copy 2,3,4 +618ms; terminate 1,2,3 +249ms; add 4 +20ms"},
+	// The sole voter still serves when the recovered cluster's second member arrives.
+	{"superseded-during-catch-up", "grown seed=408822860: stop 3; recover 2; start 3 +725ms; stop all; start 1; wipe 3; start 3; wipe 3; isolate 2; start 2; wipe 1 +12ms; add 1 +962ms; wipe 1 +2ms; isolate 2"},
 	// A documented limit: a cluster of two voters doesn't stop a sole voter at the former address of one of them.
 	{"sole-voter-beside-two", "grown: wipe all; add 2; swap 1,3; serves all"},
 	// Only one member is restored or forced, and the other disks are emptied.

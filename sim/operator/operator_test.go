@@ -46,6 +46,7 @@ func TestNamed(t *testing.T) {
 		"wiped-before-first-leader": {Refounded: true}, "wiped-after-unseen-leader": {Refounded: true}, "outvoted-by-other-history": {Refounded: true},
 		"reported-after-first-entry": {Refounded: true}, "superseded-at-transfer": {Refounded: true}, "best-disk-rejected-alone": {Refounded: true},
 		"superseded-by-recovery": {Refounded: true}, "snapshots-of-other-lineage": {Refounded: true}, "witness-partly-reverted": {Forked: true},
+		"superseded-during-catch-up": {Refounded: true},
 	}
 	var r Runner
 	for _, n := range named {
