@@ -135,6 +135,8 @@ var named = []struct{ name, text string }{
 	{"snapshot-rebuilt", "fresh seed=31000126 tiny wal-dir: restart 2; wipe 1 +790ms; wipe 3; revert-wal all; copy 3 +313ms; revert-wal 3; revert-snapshots all"},
 	// Member 3 has heard of later commits from the partly reverted member 2, and must restart before older disks may continue.
 	{"witness-partly-reverted", "fresh seed=31000257: revert-wal 2; unplug 1; revert-superblock 2; wipe 1; revert 3; overwrite 1; start 1; revert 1,2; refuses all; restart 3; serves all"},
+	// A majority refuses the replaced disk of member 3, and member 5 refuses as a member of another cluster.
+	{"replaced-beside-other-cluster", "fresh members=5 seed=172731690: revert 3; restore 5 +3ms; revert 3 +20s; serves 1,2,3,4"},
 	// A voter is missing, and its disk may be the most advanced.
 	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; complete all"},
 }

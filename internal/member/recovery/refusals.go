@@ -166,13 +166,17 @@ func (m *Monitor) suspendBootstrap(self *Self, a *Actions) {
 
 // byMajority returns one of the peers' refusals if a majority refuses this member for a reason that only an operator
 // or a rejoin can resolve: a wrong version, cluster ID or disk. Otherwise it returns nil. The result has the code
-// RefusedIncarnation (wrong disk) only if all of these refusals have that code.
+// RefusedIncarnation (wrong disk) exactly if the refusals with that code are a majority by themselves, so that one peer
+// of another cluster doesn't prevent a rejoin.
 func (r *refusals) byMajority(config *raft.Configuration) *transport.Refusal {
-	peers := slices.Concat(r.from(transport.RefusedVersion), r.from(transport.RefusedCluster), r.from(transport.RefusedIncarnation))
-	if !config.Quorum(func(id raft.NodeID) bool { return slices.Contains(peers, id) }) {
-		return nil
+	wrongDisk := r.from(transport.RefusedIncarnation)
+	all := slices.Concat(r.from(transport.RefusedVersion), r.from(transport.RefusedCluster), wrongDisk)
+	for _, peers := range [][]raft.NodeID{wrongDisk, all} {
+		if len(peers) > 0 && config.Quorum(func(id raft.NodeID) bool { return slices.Contains(peers, id) }) {
+			return r.of(peers[0])
+		}
 	}
-	return r.of(peers[0])
+	return nil
 }
 
 func (m *Monitor) adviseRefused(code transport.RefusalCode) string {
