@@ -108,7 +108,9 @@ func (ck *nodeChecker) checkQueue(a *actor) {
 	// links can fail at once, repeatedly, so the limit grows with the time since the queue was last
 	// empty. That time can't be measured in the actor's ticks: after a stall the actor may take only
 	// part of its queue, and links also fail while the machine's clock is frozen.
-	others := 64 + 4*len(n.w.nodes) + 2*int((n.w.now-a.emptied)/n.tickMicros)
+	// In a large cluster, the links to absent peers dominate: each may fail once a second.
+	stood := n.w.now - a.emptied
+	others := 64 + 4*len(n.w.nodes) + max(2*int(stood/n.tickMicros), len(n.w.nodes)*int(stood/second))
 	bounded := func(what string, got, most int) {
 		if got > most {
 			ck.queueTooLong(a, what, got, most)

@@ -11,6 +11,7 @@ func TestRareSeeds(t *testing.T) {
 	}{
 		{"a delayed addition lists a removed member again", 644741930},
 		{"every client waits at a muted member", 644744931},
+		{"a stalled member dials 78 absent peers", 408821037},
 		{"a successor on slow disks is deposed before it commits", 2601633545},
 		{"a rejoin's new log becomes readable after a second request to rejoin", 2601634055},
 		{"a snapshot of bad memory is loaded only at the second start", 2601634404},
