@@ -32,10 +32,21 @@ func V2Keys(database, walDir string) []string {
 		walDir = filepath.Join(folder, "wal")
 	}
 	store, index := newestV2Snapshot(filepath.Join(folder, "snap"))
-	for _, entry := range v2EntriesAfter(walDir, index) {
-		store.apply(entry.request)
+	return store.keysAfter(v2EntriesAfter(walDir, index))
+}
+
+// keysAfter returns the sorted keys that etcd 3.4 or etcd 3.5 has after the entries, and leaves s unchanged. The entries
+// don't show which version has applied them.
+func (s *v2Store) keysAfter(entries []v2Entry) (keys []string) {
+	for _, fixedTTL := range []bool{false, true} {
+		store := v2Store{Root: *s.Root.clone(), fixedTTL: fixedTTL}
+		for _, entry := range entries {
+			store.apply(entry.request)
+		}
+		keys = append(keys, store.keys()...)
 	}
-	return store.keys()
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }
 
 // newestV2Snapshot returns the store and the index of the newest intact snapshot, or an empty store and 0.

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -35,6 +36,8 @@ type v2Store struct {
 	Root v2Node
 	now  time.Time // of the last SYNC
 	made int       // keys created by POST
+	// fixedTTL makes the store refuse to change a directory's TTL, as etcd 3.5 does. etcd 3.4 makes that change.
+	fixedTTL bool
 }
 
 // v2Node has the field names of etcd's JSON.
@@ -42,6 +45,19 @@ type v2Node struct {
 	Value      string
 	ExpireTime time.Time          // zero: never
 	Children   map[string]*v2Node // nil for a key
+}
+
+// clone returns a deep copy, or nil for nil.
+func (n *v2Node) clone() *v2Node {
+	if n == nil {
+		return nil
+	}
+	c := *n
+	c.Children = maps.Clone(n.Children)
+	for name, child := range c.Children {
+		c.Children[name] = child.clone()
+	}
+	return &c
 }
 
 func (s *v2Store) exists(n *v2Node) bool {
@@ -101,15 +117,11 @@ func (s *v2Store) put(name string, r *fields) {
 	if !node.permitsPut(r) {
 		return
 	}
-	var expiry time.Time
-	if at := int64(r[v2Expiration].number); at != 0 {
-		expiry = time.Unix(0, at)
-	}
 	switch {
 	case node == nil:
 		node = s.create(name)
-	case node.Children != nil: // etcd 3.4 changes a directory's TTL, and etcd 3.5 refuses
-		expiry = laterExpiry(node.ExpireTime, expiry)
+	case node.Children != nil && s.fixedTTL:
+		return
 	}
 	if r[v2Dir].number != 0 && r[v2PrevExist].number == 0 {
 		*node = *newV2Directory()
@@ -117,15 +129,10 @@ func (s *v2Store) put(name string, r *fields) {
 	if r[v2Refresh].number == 0 {
 		node.Value = string(r[v2Value].bytes)
 	}
-	node.ExpireTime = expiry
-}
-
-// laterExpiry returns the later of two times, of which zero means never.
-func laterExpiry(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && a.After(b) {
-		return a
+	node.ExpireTime = time.Time{}
+	if at := int64(r[v2Expiration].number); at != 0 {
+		node.ExpireTime = time.Unix(0, at)
 	}
-	return b
 }
 
 // permitsPut reports whether a PUT succeeds on a node, which is nil if the path doesn't exist.

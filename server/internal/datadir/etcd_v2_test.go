@@ -53,13 +53,43 @@ func TestV2DirectoryKeepsItsLongerTTL(t *testing.T) {
 		created, updated uint64
 		keys             int
 	}{{never, 10, 1}, {90, 10, 1}, {10, 90, 1}, {10, never, 1}, {10, 20, 0}, {20, 10, 0}} {
-		store := v2Store{Root: *newV2Directory()}
-		store.apply(timedV2Request("PUT", "/1/tasks", v2Expiration, c.created, v2Dir))
-		store.apply(timedV2Request("PUT", "/1/tasks/a", v2Expiration, never))
-		store.apply(timedV2Request("PUT", "/1/tasks", v2Expiration, c.updated, v2Dir, v2PrevExist))
-		store.apply(timedV2Request("SYNC", "", v2Time, now))
-		if got := store.keys(); len(got) != c.keys {
+		got := v2KeysAfter(
+			timedV2Request("PUT", "/1/tasks", v2Expiration, c.created, v2Dir),
+			timedV2Request("PUT", "/1/tasks/a", v2Expiration, never),
+			timedV2Request("PUT", "/1/tasks", v2Expiration, c.updated, v2Dir, v2PrevExist),
+			timedV2Request("SYNC", "", v2Time, now),
+		)
+		if len(got) != c.keys {
 			t.Errorf("expiry at %d, then at %d: the keys are %q, want %d", c.created, c.updated, got, c.keys)
 		}
 	}
+}
+
+// One version has let the directory expire, so a later key doesn't expire with the other version's directory.
+func TestV2KeyOutlivesDisputedDirectory(t *testing.T) {
+	const never = 0
+	for _, c := range []struct {
+		created, updated uint64
+		key              string
+	}{{90, 10, "/tasks/a"}, {10, 90, "/tasks/a"}, {never, 10, "/tasks"}} {
+		got := v2KeysAfter(
+			timedV2Request("PUT", "/1/tasks", v2Expiration, c.created, v2Dir),
+			timedV2Request("PUT", "/1/tasks", v2Expiration, c.updated, v2Dir, v2PrevExist),
+			timedV2Request("SYNC", "", v2Time, 20),
+			timedV2Request("PUT", "/1"+c.key, v2Expiration, never),
+			timedV2Request("SYNC", "", v2Time, 100),
+		)
+		if len(got) != 1 || got[0] != c.key {
+			t.Errorf("expiry at %d, then at %d: the keys are %q, want %s", c.created, c.updated, got, c.key)
+		}
+	}
+}
+
+func v2KeysAfter(requests ...[]byte) []string {
+	var entries []v2Entry
+	for _, request := range requests {
+		entries = append(entries, v2Entry{request: request})
+	}
+	store := v2Store{Root: *newV2Directory()}
+	return store.keysAfter(entries)
 }
