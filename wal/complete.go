@@ -23,7 +23,7 @@ func (r *replay) checkComplete() error {
 		}
 		s.compactToSnapshot(s.snapshot)
 	}
-	if len(s.faults) > 0 || r.truncatedReason != "" {
+	if len(s.faults) > 0 || r.truncatedReason != "" || len(r.foreign) > 0 {
 		return r.corruptError(r.truncatedReason)
 	}
 	// The log must continue from its snapshot without a hole. Skip this check if the superblock is lost
@@ -67,6 +67,9 @@ func (s *state) compactToSnapshot(meta raft.SnapshotMeta) {
 }
 
 func (r *replay) corruptError(reason string) error {
+	if len(r.foreign) > 0 {
+		reason = r.foreignReason() // the cause of any other problem, and nothing that peers can repair
+	}
 	// Add the advice to check the disk only to a non-empty reason. An empty reason must stay empty,
 	// because it signals that peers can repair the log (see CorruptError.Mendable).
 	if reason != "" && (r.ioErrors || len(r.maybeNewest) > 0) {

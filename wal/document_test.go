@@ -140,10 +140,10 @@ func documentSuper(t *testing.T) ([]byte, map[string]uint64) {
 }
 
 func documentSegment() ([]byte, map[string]uint64) {
-	b := segmentHeader{cluster: wide(1), member: wide(2), seq: wide(3), salt: wide(4), size: int64(wide(5))}.encode()
+	b := segmentHeader{cluster: wide(1), member: wide(2), seq: wide(3), salt: wide(4), size: int64(wide(5)), incarnation: raft.Incarnation(wide(6))}.encode()
 	return b, map[string]uint64{
 		"magic": segmentMagic, "format": segmentVersion, "CRC": uint64(segmentCRC(b)),
-		"cluster id": wide(1), "member id": wide(2), "segment": wide(3), "salt": wide(4), "file size": wide(5),
+		"cluster id": wide(1), "member id": wide(2), "segment": wide(3), "salt": wide(4), "file size": wide(5), "incarnation": wide(6),
 	}
 }
 

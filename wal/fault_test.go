@@ -204,7 +204,7 @@ func (s *scene) checkReport(t *testing.T, fault string, p place, e *CorruptError
 func TestHarmlessFaults(t *testing.T) {
 	mark := func(s *scene, p place) int64 { // the newest segment's last batch
 		im, _ := (&layout{fs: s.fs, dir: testDir}).readSegment(p.seq)
-		salt, _, _ := im.salt(testID.Cluster, testID.Member)
+		salt, _, _ := im.salt(testID)
 		var off int64
 		for _, sb := range im.scan(salt, im.blocks()) {
 			if sb.h != nil {

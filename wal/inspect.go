@@ -19,7 +19,8 @@ type FileRow struct {
 	Name  string
 	Bytes int64
 	// Role is "super", "segment" (part of the log), "unused" (named like a segment, but not part of the log),
-	// "unknown" (possibly the newest segment, but reading its first batch fails), "spare" or "other".
+	// "unknown" (possibly the newest segment, but reading its first batch fails; or a segment of another log),
+	// "spare" or "other".
 	Role string
 	// Batches is the number of batches in a segment. First and Last are the indexes of its entries; First is
 	// Last+1 if it has none.
@@ -140,7 +141,7 @@ func (s *layout) describeFile(name string) (FileRow, error) {
 		row.Role = "super"
 	case isSpare:
 		row.Role = "spare"
-	case slices.Contains(s.maybeNewest, name):
+	case slices.Contains(s.maybeNewest, name), isSegment && slices.Contains(s.foreign, seq):
 		row.Role = "unknown"
 	case isSegment && i < 0:
 		row.Role = "unused"

@@ -15,6 +15,10 @@ type layout struct {
 	fs    vfs.FS
 	dir   string
 	super *superblock
+	// owner is the identity that the log's segments must have. foreign lists the numbers of the segments that
+	// would be part of the log, but have another identity (see foreign.go).
+	owner   Identity
+	foreign []uint64
 	// badSuperBlocks lists the corrupt blocks of the superblock file. staleSuperBlocks lists the blocks that
 	// an interrupted write of the newest version did not reach.
 	badSuperBlocks, staleSuperBlocks []uint32
@@ -79,6 +83,7 @@ func readLayout(fs vfs.FS, dir string) (*layout, error) {
 	if s.super.maybeOutdated {
 		return nil, fmt.Errorf("%w: the newest version of %s may be among its unreadable or missing blocks; %s", ErrAmnesiac, path.Join(dir, superName), checkDisk)
 	}
+	s.owner = s.super.id
 	return s, s.findSegments(names)
 }
 
@@ -125,7 +130,7 @@ func (s *layout) anyBatch(seq uint64) (bool, error) {
 		return true, nil
 	}
 	h, _ := decodeSegmentHeader(im.block(0)) // the IDs are zero if the header is corrupt
-	salt, _, err := im.salt(h.cluster, h.member)
+	salt, _, err := im.salt(h.owner())
 	if err != nil {
 		return errors.Is(err, ErrVersion), nil // a segment in a newer format may contain batches
 	}
@@ -201,7 +206,7 @@ func (s *layout) readInto(buf []byte, seq uint64, bytesMax int64) (*segmentImage
 //   - the file is truncated, since the missing part may have been durable.
 //
 // Otherwise the file was only preallocated, or a crash interrupted the write of its first batch. In both
-// cases the older segments contain the whole log.
+// cases the older segments contain the whole log. A segment of another log counts as missing.
 func (s *layout) probe(seq uint64) (seg *segmentInfo, inUse bool, err error) {
 	if seg, err := s.probeFast(seq); seg != nil || err != nil {
 		return seg, err == nil, err
@@ -211,10 +216,15 @@ func (s *layout) probe(seq uint64) (seg *segmentInfo, inUse bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
+	if im.foreignTo(s.owner) {
+		s.foreign = append(s.foreign, seq)
+		seg.missing = true
+		return seg, false, nil
+	}
 	floor := s.super.floor.At
 	inUse = Pos{seq, 1}.Before(floor) && floor.Seq == seq || im.truncated()
 	seg.openUnreadable = im.unreadable[1]
-	salt, headerOK, err := im.salt(s.super.id.Cluster, s.super.id.Member)
+	salt, headerOK, err := im.salt(s.owner)
 	if errors.Is(err, ErrVersion) {
 		return nil, false, fmt.Errorf("wal: %s: %w", segmentName(seq), err)
 	}
@@ -260,7 +270,7 @@ func (s *layout) probePrefix(seq uint64, bytesMax int64) (*segmentInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	salt, headerOK, err := im.salt(s.super.id.Cluster, s.super.id.Member)
+	salt, headerOK, err := im.salt(s.owner)
 	if err != nil || !headerOK {
 		return nil, nil
 	}

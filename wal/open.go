@@ -167,7 +167,7 @@ func open(o Options) (*Log, *Recovered, error) {
 func newLog(o Options, r *replay) *Log {
 	return &Log{
 		o:      o,
-		dir:    segmentDir{fs: o.FS, path: o.Dir, cluster: r.super.id.Cluster, member: r.super.id.Member},
+		dir:    segmentDir{fs: o.FS, path: o.Dir, owner: r.super.id},
 		state:  r.state,
 		super:  *r.super,
 		seqMax: r.seqMax,

@@ -72,7 +72,7 @@ func (loaded *loadedSegment) load(s *layout, seg *segmentInfo) (err error) {
 		// An earlier attempt to read the segment's salt, the random number needed to recognize its
 		// batches, failed with I/O errors. They may have been transient, so try again. With a wrong
 		// salt, the batches would be mistaken for free space.
-		if seg.salt, _, err = loaded.im.salt(s.super.id.Cluster, s.super.id.Member); errors.Is(err, ErrVersion) {
+		if seg.salt, _, err = loaded.im.salt(s.owner); errors.Is(err, ErrVersion) {
 			return fmt.Errorf("wal: %s: %w", segmentName(seg.seq), err)
 		}
 	}

@@ -62,6 +62,7 @@ func replayWithoutSuper(fs vfs.FS, dir string) (*replay, error) {
 		}
 		if h, err := decodeSegmentHeader(im.block(0)); err == nil {
 			s.super = &superblock{start: seq, id: Identity{Cluster: h.cluster, Member: h.member}}
+			s.owner = h.owner()
 			break
 		}
 	}

@@ -69,15 +69,15 @@ func (im *segmentImage) block(i uint32) []byte {
 }
 
 // salt returns the segment's salt, the random number that is XORed into the magic number of each of its
-// batches. headerOK is true if the value came from the segment header. If that header is corrupt, the
+// batches. headerOK is true if the value came from the segment header. If that header is corrupt or another log's, the
 // salt is derived from the magic number in a batch's header or trailer. That header or trailer must have
 // a valid CRC and contain this segment's number, so that stale or random data is not mistaken for one.
-func (im *segmentImage) salt(cluster, member uint64) (salt uint64, headerOK bool, err error) {
+func (im *segmentImage) salt(owner Identity) (salt uint64, headerOK bool, err error) {
 	if im.blocks() == 0 {
 		return 0, false, errBadHeader
 	}
 	h, err := decodeSegmentHeader(im.block(0))
-	if err == nil && h.seq == im.seq && h.cluster == cluster && h.member == member {
+	if err == nil && h.seq == im.seq && h.belongsTo(owner) {
 		return h.salt, true, nil
 	}
 	if errors.Is(err, ErrVersion) {

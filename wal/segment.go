@@ -25,18 +25,22 @@ const (
 // segmentHeader is a segment's first block. It is written during preallocation, so it says nothing about the
 // segment's entries.
 //
-//	0       8         12     16        24       32     40      48     56      4096
-//	┌───────┬─────────┬──────┬─────────┬────────┬──────┬──────┬──────┬─── … ───┐
-//	│ magic │ version │ CRC  │ cluster │ member │ seq  │ salt │ size │ zeros   │
-//	└───────┴─────────┴──────┴─────────┴────────┴──────┴──────┴──────┴─── … ───┘
+//	0       8         12     16        24       32     40     48     56            64        4096
+//	┌───────┬─────────┬──────┬─────────┬────────┬──────┬──────┬──────┬─────────────┬─── … ───┐
+//	│ magic │ version │ CRC  │ cluster │ member │ seq  │ salt │ size │ incarnation │ zeros   │
+//	└───────┴─────────┴──────┴─────────┴────────┴──────┴──────┴──────┴─────────────┴─── … ───┘
 //
 // The CRC is the CRC-32C of the rest of the block. A corrupt header loses no data, because every batch
 // header contains seq, and the salt can be derived from a batch's magic number, with which it is XORed.
 //
 // size is the file's size in bytes, or 0 in files from before this field existed. A segment is fully
 // allocated before it gets its final name, so a shorter file has been truncated.
+//
+// incarnation is the superblock's, or 0 in files from before this field existed. It reveals a segment of another log
+// (see foreign.go).
 type segmentHeader struct {
 	cluster, member uint64
+	incarnation     raft.Incarnation
 	seq, salt       uint64
 	size            int64
 }
@@ -51,6 +55,7 @@ func (s segmentHeader) encode() []byte {
 	le.PutUint64(b[32:], s.seq)
 	le.PutUint64(b[40:], s.salt)
 	le.PutUint64(b[48:], uint64(s.size))
+	le.PutUint64(b[56:], uint64(s.incarnation))
 	le.PutUint32(b[12:], segmentCRC(b))
 	return b
 }
@@ -72,7 +77,7 @@ func decodeSegmentHeader(b []byte) (segmentHeader, error) {
 	}
 	return segmentHeader{
 		cluster: le.Uint64(b[16:]), member: le.Uint64(b[24:]), seq: le.Uint64(b[32:]), salt: le.Uint64(b[40:]),
-		size: int64(le.Uint64(b[48:])),
+		size: int64(le.Uint64(b[48:])), incarnation: raft.Incarnation(le.Uint64(b[56:])),
 	}, nil
 }
 
@@ -121,9 +126,9 @@ const unknownBase = ^raft.Index(0)
 
 // segmentDir is the directory in which segments are created, with the IDs for their headers.
 type segmentDir struct {
-	fs              vfs.FS
-	path            string
-	cluster, member uint64
+	fs    vfs.FS
+	path  string
+	owner Identity
 }
 
 // zeroStepBytes is the number of bytes of a new segment that one job step fills with zeros.
@@ -216,7 +221,8 @@ func (p *preparation) step() (done bool, err error) {
 
 // finish writes and syncs the segment header, and durably renames the file to its final name.
 func (p *preparation) finish() error {
-	h := segmentHeader{cluster: p.dir.cluster, member: p.dir.member, seq: p.seq, salt: p.salt, size: p.size}
+	owner := p.dir.owner
+	h := segmentHeader{cluster: owner.Cluster, member: owner.Member, incarnation: owner.Incarnation, seq: p.seq, salt: p.salt, size: p.size}
 	if _, err := p.file.WriteAt(h.encode(), 0); err != nil {
 		return err
 	}
