@@ -118,6 +118,11 @@ func (n *Node) rejectAppend(m *Message) {
 func (n *Node) onHeartbeat(m *Message) {
 	if m.Commit > n.log.last() {
 		n.drop(m, ReasonMalformed)
+		// This disk has lost acknowledged entries. If its log doesn't list the leader, as when the log is empty, the
+		// leader has received no Announce, and would never notice.
+		if _, listed := n.config().Find(m.From); !listed {
+			n.sendInTerm(Message{Type: Announce, To: m.From})
+		}
 		return
 	}
 	if !n.heardLeader(m) {

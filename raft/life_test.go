@@ -159,6 +159,15 @@ func TestAnnounce(t *testing.T) {
 	}
 }
 
+// A member that has lost its whole log doesn't list the leader, and must still show its Life to that leader.
+func TestLostEntriesAreAnnouncedToUnlistedLeader(t *testing.T) {
+	n := remembering(t)
+	n.Receive(Message{Type: Heartbeat, From: 4, To: 1, Incarnation: 104, Term: 7, Commit: 9})
+	if sent := sentBy(n, Announce); len(sent) != 1 || sent[0].To != 4 || sent[0].Life != n.Life() {
+		t.Errorf("announced %v", sent)
+	}
+}
+
 // TestLeaderForgetsAcknowledgements: an entry needs a quorum of disks that hold
 // it; that of a member which has forgotten is none.
 func TestLeaderForgetsAcknowledgements(t *testing.T) {

@@ -75,7 +75,7 @@ var raftMutants = []mutant{
 	{id: "13b", name: "a heartbeat carries a commit index beyond the member's log", edits: []edit{
 		{"raft/heartbeat.go", "	commit := min(p.match, n.log.commit)", "	commit := n.log.commit"},
 		{"raft/append.go", "	if n.log.end().Term == m.Term {\n		n.advanceCommit(m.Commit)\n	}\n", "	n.advanceCommit(min(m.Commit, n.log.last()))\n"},
-		{"raft/append.go", "	if m.Commit > n.log.last() {\n		n.drop(m, ReasonMalformed)\n		return\n	}\n", ""},
+		{"raft/append.go", "	if m.Commit > n.log.last() {\n", "	if false {\n"},
 	}},
 	{id: "14", name: "a candidate ignores a leader of its own term", edits: []edit{
 		{"raft/dispatch.go",
