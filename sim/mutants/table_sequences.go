@@ -89,7 +89,7 @@ var sequenceMutants = []mutant{
 		{"server/replica/request_ids.go", "return latest, later && ", "return latest, false && later && "},
 	}, tests: sequenceTests, run: "TestRandomReverts"},
 	{id: "166", name: "a snapshot of an abandoned history counts as a snapshot of the WAL's history", edits: []edit{
-		{"internal/member/fork/fork.go", "if l.contradicts(meta) || l.otherLineage(meta) || l.baseContradicts(dir, meta) {", "if false {"},
+		{"internal/member/fork/fork.go", "if l.contradicts(meta) || l.otherLineage(meta) || l.BaseHasOtherLineage(meta) || l.baseContradicts(dir, meta) {", "if false {"},
 		{"server/replica/abandoned_snapshots.go", "if len(c.unconfirmed) == 0 {", "if true {"},
 	}, tests: sequenceTests, run: "TestRandomReverts"},
 }

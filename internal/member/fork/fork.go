@@ -90,7 +90,7 @@ func (l *Log) damagedWithinTerm(i raft.Index) bool {
 // Check returns an error that wraps [ErrAbandoned] if the snapshot that meta describes provably belongs to another
 // history than the WAL. dir is the member's snapshot directory.
 func (l *Log) Check(dir *snapshot.Dir, meta raft.SnapshotMeta) error {
-	if l.contradicts(meta) || l.otherLineage(meta) || l.baseContradicts(dir, meta) {
+	if l.contradicts(meta) || l.otherLineage(meta) || l.BaseHasOtherLineage(meta) || l.baseContradicts(dir, meta) {
 		return fmt.Errorf("snapshot %s is not used: %w", snapshot.FileName(meta.Last), ErrAbandoned)
 	}
 	return nil
@@ -135,6 +135,21 @@ func (l *Log) otherLineage(meta raft.SnapshotMeta) bool {
 	}
 	ours, theirs := own.Config.Lineage.ID, meta.Config.Config.Lineage.ID
 	return ours != 0 && theirs != 0 && ours != theirs
+}
+
+// BaseHasOtherLineage reports whether a snapshot's lineage ID contradicts that of the snapshot that the WAL names. The WAL
+// records its snapshot's lineage, so this evidence needs neither that file nor a matching name.
+//
+// Within one history, only a forced start changes the ID. Two IDs are therefore consistent only if the later snapshot's
+// lineage was forced after the end of the earlier snapshot.
+func (l *Log) BaseHasOtherLineage(meta raft.SnapshotMeta) bool {
+	earlier, later := l.Recovered.Snapshot, meta
+	if earlier.Last.Index > later.Last.Index {
+		earlier, later = later, earlier
+	}
+	from, to := earlier.Config.Config.Lineage, later.Config.Config.Lineage
+	forcedSince := to.Origin == raft.Forced && to.Index > earlier.Last.Index
+	return from.ID != 0 && to.ID != 0 && from.ID != to.ID && !forcedSince
 }
 
 // baseContradicts compares a snapshot with the snapshot that the WAL names, which has the stamps of the compacted entries.

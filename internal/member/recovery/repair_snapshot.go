@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/member/asidedir"
+	"github.com/holdfast-db/holdfast/internal/member/fork"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -108,6 +109,7 @@ func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 	if r.failed = r.confirmDamage(); r.failed != nil {
 		return r.failed
 	}
+	r.noteNamesake(meta)
 	err := r.setDamagedAside()
 	if err == nil {
 		err = replica.MarkCopied(r.fs, r.cfg.Dir, meta.Last.Index)
@@ -127,6 +129,19 @@ func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 	r.mend.Install(meta) // does nothing if the WAL already continues from the snapshot
 	r.host.Warn("installed a snapshot to repair this member's data", "index", uint64(meta.Last.Index), "from", origin)
 	return nil
+}
+
+// noteNamesake marks a snapshot of another history as damaged if it has the name of the snapshot that meta describes.
+// The installation would otherwise replace that file, which may be the last copy of its writes.
+func (r *repair) noteNamesake(meta raft.SnapshotMeta) {
+	for i, file := range r.disk.snapshots {
+		if file.Err != nil || file.Last != meta.Last {
+			continue
+		}
+		if own, ok := fork.ReadMeta(r.disk.dir, file.Last); ok && own.Stamps.Differ(meta.Stamps, meta.Last.Index) {
+			r.disk.snapshots[i].Err = fork.ErrAbandoned
+		}
+	}
 }
 
 // confirmDamage reads the disk again before damaged snapshots are moved away. It returns errReadAgain if a snapshot

@@ -81,6 +81,7 @@ func (r *repair) isForeignSnapshot(peer source, meta raft.SnapshotMeta) bool {
 	own, theirs := r.disk.history, HistoryOf(&raft.Status{Config: meta.Config})
 	return peer.legacy && len(own.Bound) > 0 && len(theirs.Bound) > 0 && !commonPast(own, theirs) ||
 		meta.Stamps.Differ(peer.stamps, min(meta.Last.Index, peer.commit.Index)) ||
+		fork.Of(r.own).BaseHasOtherLineage(meta) ||
 		r.conflicts(fork.Of(r.own).Find(meta.Stamps, meta.Last.Index), meta.Last)
 }
 
