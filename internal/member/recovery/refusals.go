@@ -105,7 +105,8 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	r, config := &m.refusals, &self.Raft.Config.Config
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { _, listed := config.Find(x.peer); return !listed })
 	why := r.byMajority(config)
-	if why == nil && slices.ContainsFunc(m.accepted, func(c contact) bool { return c.replacedDiskOf(&self.Raft) }) {
+	wrongDisk := why != nil && why.Code == transport.RefusedIncarnation
+	if !wrongDisk && slices.ContainsFunc(m.accepted, func(c contact) bool { return c.replacedDiskOf(&self.Raft) }) {
 		why = &transport.Refusal{Code: transport.RefusedIncarnation, Reason: "the cluster has since registered a different disk for this member"}
 	}
 	if self.Serving || self.Raft.Leader != 0 || why == nil {

@@ -114,8 +114,9 @@ func (r *rejoin) prepare() error {
 	if _, err := LoadNote(r.fs, r.readmissionPath(), &r.note); err != nil {
 		return err
 	}
-	if r.note.Accepted {
-		// The WAL that an interrupted rejoin has created is damaged too. The same request would keep that WAL.
+	if r.note.Incarnation != 0 {
+		// The disk of an earlier request may have existed: an interrupted rejoin has created a WAL that is damaged too, or
+		// this directory is an old copy, and the original has rejoined. A disk ID must never name two disks.
 		r.note.Accepted, r.note.Incarnation = false, r.cfg.Rand.Uint64()|1
 	}
 	// If the data directory is empty, write readmissionFile now. The file shows that this member belongs to a

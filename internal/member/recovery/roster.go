@@ -43,8 +43,8 @@ func (r *Roster) relate(cluster uint64, own *History) Relation {
 }
 
 // listsVoter reports whether r lists the given member as a voter, along with at least two other voters that have
-// served clients. Requiring two others ensures that a quorum that confirmed r without the member spans at least two
-// disks. A single peer on a stale disk therefore can't make the member stop serving.
+// served clients. Requiring two others ensures that a single peer on a stale disk can't make the member stop serving.
+// After a recovery, former voters count while they are still catching up.
 func (r *Roster) listsVoter(id uint64) bool {
 	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m ListedMember) bool { return m.IsLearner || m.ID != id && !started(m) })
 	return len(voters) > 2 && slices.ContainsFunc(voters, func(m ListedMember) bool { return m.ID == id })

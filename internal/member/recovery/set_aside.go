@@ -16,7 +16,7 @@ import (
 
 const (
 	// readmissionFile is the file in the data directory that stores this member's request to rejoin, until the new
-	// WAL is durable. After a crash, the member repeats the same request and completes the rejoin.
+	// WAL is durable. After a crash, the member completes the rejoin, or asks again with a new disk ID.
 	readmissionFile = "readmission.json"
 )
 
