@@ -53,8 +53,12 @@ func (m *machine) remount() {
 		return
 	}
 	w := m.w
+	discarded := w.contentOf(m.volume)
 	m.volume, m.unmounted = m.unmounted, nil
 	c := w.contentOf(m.volume)
+	if c.last != nil && c.Incarnation == discarded.Incarnation { // a copy of the real volume has run from the mount point
+		w.suspect[c.Incarnation] = true
+	}
 	for _, head := range w.heads {
 		if row, listed := head.config.Find(raft.NodeID(c.Member)); listed && head.includes(c.known) && row.Incarnation != c.Incarnation {
 			w.reverted = true

@@ -29,6 +29,7 @@ func (m *machine) revertSnapshots() {
 
 // overwrite writes the copy over the directories, as `cp -r` does. Files that the copy lacks stay.
 func (m *machine) overwrite() {
+	m.w.mayMixForks = m.w.mayMixForks || m.w.limits.Forked
 	m.revertFiles(func(name string) bool {
 		_, err := m.copy.fs.SizeOf(name)
 		return err == nil
@@ -52,6 +53,7 @@ func (m *machine) revertFiles(selected func(name string) bool) {
 			w.copyFile(m.copy.fs, v.fs, name)
 		}
 	}
+	w.revertedPartly = true
 	v.reverted = true
 	v.damaged = true
 	v.unread = true

@@ -26,6 +26,21 @@ func (w *world) spreadHorizon() {
 	}
 	for _, p := range running {
 		p.volume.horizon = furthest
+		p.noteCommitTerms()
+	}
+}
+
+// noteCommitTerms assumes that p hears of the commits of every process of its lineage that it reaches, even a waiting process.
+func (p *process) noteCommitTerms() {
+	for _, m := range p.w.machines {
+		ours, theirs := p.volume.last, m.volume.known
+		switch {
+		case m.process == nil || ours == nil || !p.reaches(m):
+		case m.process.Started == nil && m.volume.damaged: // the oracle can't read all commits of a partly reverted disk
+			p.commitTerm = max(p.commitTerm, m.volume.horizon.Term)
+		case theirs != nil && ours.lineage == theirs.lineage:
+			p.commitTerm = max(p.commitTerm, theirs.Term)
+		}
 	}
 }
 
@@ -46,6 +61,9 @@ func (w *world) servingBesideReverted(m *machine) *process {
 	for _, q := range w.running() {
 		if !q.serves || q.Replica.Core.Status().Role != raft.Leader || !m.reaches(q.machine) {
 			continue
+		}
+		if m.process != nil && m.process.commitTerm > q.Replica.Core.Status().Term {
+			continue // the leader belongs to a fork, and the member must not help it to commit
 		}
 		if row, _ := q.applied.rowAt(m); row.Voter && w.mayFollow(m, row, q.applied) {
 			return q
@@ -117,6 +135,7 @@ func (w *world) checkResumed(p *process, end *entry) {
 		case w.disturbed > w.now-tick: // the peers' responses may be outdated
 		case m.process == nil || m.process.published || !m.reaches(p.machine):
 			w.fail(forked, "%v continues alone, although %v is unreachable or has served", p, m)
+		case c.last == nil && m.volume.damaged: // without a snapshot, the oracle can't place this WAL in the tree
 		case m != p.machine && !end.includes(c.known):
 			w.fail(merged, "%v continues alone from %v, although %v has committed %v", p, end, m, c.known)
 		case m != p.machine && compareEnds(c.last.EntryID, end.EntryID) > 0:

@@ -31,8 +31,8 @@ func (w *world) checkFounding(p *process, e *entry) {
 	if e.forced || e.restored || len(w.heads) == 0 {
 		return
 	}
-	hasData := func(q *process, _ raft.Member) bool {
-		return slices.ContainsFunc(w.acks, func(a *ack) bool { return q.volume.known.includes(a.entry) })
+	hasData := func(q *process, row raft.Member) bool { // a member on a swapped disk doesn't dial its own listed address
+		return row.ID != p.Config.Member && slices.ContainsFunc(w.acks, func(a *ack) bool { return q.volume.known.includes(a.entry) })
 	}
 	if q := w.witness(p, e, e.upTo(1).created, hasData); q != nil {
 		w.fail(forked, "%v founds an empty cluster, although %v was reachable and has data", p, q)
@@ -51,6 +51,15 @@ func (w *world) checkNotSpliced(e *entry) {
 	}
 	for _, key := range e.keys {
 		w.placed[placement{key, e.EntryID}] = true
+	}
+}
+
+// checkLoaded runs when p has started on a disk whose log ends at last, which is nil if no snapshot belongs to the WAL.
+func (w *world) checkLoaded(p *process, last *entry) {
+	loaded := p.Replica.Core.Status().Config.Config.Lineage.ID
+	if last == nil || last.config != nil && last.config.Lineage.ID != loaded {
+		w.mixedBlindly = w.mayMixHistories(p.volume)
+		w.fail(merged, "%v starts from a snapshot that doesn't belong to the history of its WAL", p)
 	}
 }
 

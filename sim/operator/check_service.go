@@ -87,11 +87,12 @@ func (p *process) soleVoter() bool {
 	return config != nil && config.Quorum(func(id raft.NodeID) bool { return uint64(id) == p.volume.Member })
 }
 
-// hasJoiner reports whether a future voter of p's cluster runs beside p, and is catching up.
+// hasJoiner reports whether a future voter of p's cluster is catching up, and runs or may have run while a response was in flight.
 func (p *process) hasJoiner() bool {
-	return slices.ContainsFunc(p.w.running(), func(other *process) bool {
-		row, _ := p.volume.last.rowAt(other.machine)
-		return row.Joining && other.Config.Cluster == p.Config.Cluster && other.Config.Member == row.ID
+	return slices.ContainsFunc(p.w.machines, func(m *machine) bool {
+		row, _ := p.volume.last.rowAt(m)
+		ran := m.process != nil || p.w.disturbed > p.w.now-tick
+		return ran && row.Joining && m.volume.Cluster == p.Config.Cluster && m.volume.Member == uint64(row.ID)
 	})
 }
 
@@ -163,10 +164,14 @@ func (w *world) overdue() *Failure {
 	return nil
 }
 
-// conflicts reports whether p, a rival of q, is q's peer in the same lineage.
+// conflicts reports whether p, a rival of q, is q's peer in the same lineage. A second process of a member that
+// serves in q's history is only a copy.
 func conflicts(p, q *process) bool {
 	row, _ := q.volume.known.rowAt(p.machine)
-	return row.ID == p.Config.Member && p.volume.known.lineage == q.volume.known.lineage
+	servesAsP := func(other *process) bool {
+		return other.serves && other.Config.Member == p.Config.Member && other.volume.known.agrees(q.volume.known)
+	}
+	return row.ID == p.Config.Member && !slices.ContainsFunc(p.w.running(), servesAsP) && p.volume.known.lineage == q.volume.known.lineage
 }
 
 func (p *process) alarmed() bool {

@@ -20,13 +20,19 @@ type Limits struct {
 	Truncated bool
 	// Undetected: a history forked before it had a lineage ID, and the members merged the two
 	// sides or raised no alarm; or a member could not tell that its snapshot belongs to another
-	// history than its WAL. The run ends at that point.
+	// history than its WAL, or that a segment or a peer belongs to the other side of a fork. The run ends at that point.
 	Undetected bool
 }
 
 // undetectable reports whether a failure is the limit Undetected.
 func (w *world) undetectable(f *Failure) bool {
-	return w.mixedBlindly || w.forkedEarly && (f.Check == merged.name || f.Check == noAlarm.name)
+	switch f.Check {
+	case merged.name:
+		return w.mixedBlindly || w.forkedEarly || w.mayMixForks
+	case lastCopy.name:
+		return w.mixedBlindly || w.forkedEarly && w.revertedPartly
+	}
+	return w.mixedBlindly || w.forkedEarly && f.Check == noAlarm.name
 }
 
 // mayMixHistories reports whether a volume may lack the evidence that its snapshots and its WAL belong to different

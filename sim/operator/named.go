@@ -137,6 +137,33 @@ var named = []struct{ name, text string }{
 	{"witness-partly-reverted", "fresh seed=31000257: revert-wal 2; unplug 1; revert-superblock 2; wipe 1; revert 3; overwrite 1; start 1; revert 1,2; refuses all; restart 3; serves all"},
 	// A majority refuses the replaced disk of member 3, and member 5 refuses as a member of another cluster.
 	{"replaced-beside-other-cluster", "fresh members=5 seed=172731690: revert 3; restore 5 +3ms; revert 3 +20s; serves 1,2,3,4"},
+	// Only member 3 hears of later commits, from member 2's newer disk on machine 4. It must not follow the leader of the older disks.
+	{"witness-of-deposed-leader", "fresh seed=432191228: remove 1; add 4; swap 2,4; revert all; refuses 3; stop 4; refuses 3; restart 3; serves 1,2,3"},
+	// The same, but member 2 hears of those commits from member 1, which waits to rejoin.
+	{"witness-of-waiting-member", "fresh seed=432191584 wal-dir: stop 3; revert-wal all; restart all; revert-superblock 1; revert 2; revert-wal 1; start 3; refuses 2; restart 2; serves all"},
+	// One peer refuses the replaced disk of member 3, and another peer refuses as a member of another cluster.
+	{"replaced-beside-mixed-refusals", "fresh: revert 3; add 4; add 5; remove 2; restore 2; force 2; revert 3; serves 3"},
+	// A copy from the middle of a rejoin must not ask for the same disk ID again.
+	{"rejoin-repeated", "fresh seed=540002075: overwrite 1 +798ms; copy 1; restart 2 +3ms; revert 1 +556ms; restart all; revert 1; restart 2,3"},
+	// A copy of a new disk that has no entry yet, and so lists no peer. The leader must still notice the revert.
+	{"empty-log-reverted", "fresh seed=432193914: revert 3 +1150ms; copy 3; revert 3; complete all"},
+	// A repair fetches a snapshot with the same name as the last copy of a fork's writes.
+	{"repair-over-fork", "fresh seed=540003915 tiny: stop 3; stop 2; stop 1; start 1,2,3; revert all; stop 3; wipe 2; wipe 1; revert 1; revert 2 +960ms; revert-wal 1,3; restart 1 +90ms"},
+	// Files of an earlier cluster return beside the segments of a later cluster, whose terms and indexes match.
+	{"copy-over-other-lineage", "fresh seed=432190639 wal-dir: revert 2; wipe all +1ms; write; overwrite 2; serves 1,3"},
+	{"superblock-of-other-lineage", "fresh seed=432191274 tiny wal-dir: wipe all; revert-snapshots 3; revert-superblock 3; serves 1,2"},
+	// The WAL of an earlier cluster returns. A snapshot's name matches an entry before the snapshot that this WAL names.
+	{"wal-of-other-lineage", "fresh seed=432192733 tiny: wipe 1,2,3 +2ms; write +23ms; revert-wal 1; serves 2,3"},
+	// The snapshots of an earlier cluster return, and end before the entry with this cluster's lineage ID.
+	{"snapshots-before-lineage", "fresh seed=530001346 tiny: stop 2; overwrite 1; wipe all; start all; revert-snapshots all"},
+	// Earlier WALs return on all members. A repair must not fetch a snapshot of the later cluster from a peer.
+	{"repair-from-other-lineage", "fresh seed=500002059 tiny: restart 2; copy 3; wipe all; revert-wal all; refuses all"},
+	// A repair fetches a snapshot with the same name as the last copy of another lineage's writes.
+	{"repair-over-other-lineage", "fresh seed=500004450 tiny: wipe all; overwrite 3 +309ms; put; revert 2; revert-wal 1; serves all"},
+	// The cluster continues from member 1 while the other members have WALs without snapshots.
+	{"resumed-beside-bare-wals", "fresh seed=432192963 tiny: revert 2,3; copy all; revert-snapshots all +1.524s; revert-wal 2; revert-wal 2,3; serves all"},
+	// A recovered cluster has one disk, and must not stop a sole voter.
+	{"sole-voter-beside-recovered-disk", "grown: stop all; recover 2; stop 2; wipe 1; start 1; start 2; serves 1"},
 	// A voter is missing, and its disk may be the most advanced.
 	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; complete all"},
 }

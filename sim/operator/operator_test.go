@@ -46,7 +46,11 @@ func TestNamed(t *testing.T) {
 		"wiped-before-first-leader": {Refounded: true}, "wiped-after-unseen-leader": {Refounded: true}, "outvoted-by-other-history": {Refounded: true},
 		"reported-after-first-entry": {Refounded: true}, "superseded-at-transfer": {Refounded: true}, "best-disk-rejected-alone": {Refounded: true},
 		"superseded-by-recovery": {Refounded: true}, "snapshots-of-other-lineage": {Refounded: true}, "witness-partly-reverted": {Forked: true},
-		"superseded-during-catch-up": {Refounded: true},
+		"superseded-during-catch-up": {Refounded: true}, "witness-of-deposed-leader": {Forked: true}, "witness-of-waiting-member": {Forked: true},
+		"copy-over-other-lineage": {Refounded: true}, "superblock-of-other-lineage": {Refounded: true}, "wal-of-other-lineage": {Refounded: true},
+		"sole-voter-beside-recovered-disk": {Refounded: true}, "repair-from-other-lineage": {Refounded: true},
+		"repair-over-other-lineage": {Refounded: true, Forked: true}, "snapshots-before-lineage": {Refounded: true},
+		"repair-over-fork": {Forked: true},
 	}
 	var r Runner
 	for _, n := range named {

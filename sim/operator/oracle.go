@@ -26,7 +26,11 @@ type oracle struct {
 	forkedEarly bool
 	// mixedBlindly: a member started from a snapshot and a WAL of different histories, within the limits.
 	mixedBlindly bool
-	limits       Limits
+	// revertedPartly: files of different ages have met on a disk.
+	revertedPartly bool
+	// mayMixForks: after a lineage had forked, a copy was written over a disk, or a member has repaired the loss of all its snapshots.
+	mayMixForks bool
+	limits      Limits
 }
 
 // placement is the position at which a leader has put a write.
@@ -72,14 +76,12 @@ func (w *world) observeStart(p *process) (opened func()) {
 	return func() {
 		if v.damaged {
 			w.noteRebuilt(v)
+			w.mayMixForks = w.mayMixForks || before == nil && w.limits.Forked
 		}
 		v.unread, v.interrupted, v.damaged = true, false, false
 		c := w.contentOf(v)
 		w.logf("%v runs as member %x of cluster %x on disk %x; its log ends at %v, committed up to %v", p, c.Member, c.Cluster, uint64(c.Incarnation), c.last, c.known)
-		if c.last == nil {
-			w.mixedBlindly = w.mayMixHistories(v)
-			w.fail(merged, "%v starts, although no snapshot on its disk belongs to the history of its WAL", p)
-		}
+		w.checkLoaded(p, c.last)
 		p.applied = c.last.upTo(raft.Index(p.Replica.Apply.State().AppliedIndex()))
 		if checkForce != nil {
 			checkForce()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/sim/internal/host"
@@ -32,6 +33,8 @@ type process struct {
 	serves    bool   // the last probe's read and write succeeded
 	expected  bool   // at some check of the network, no documented refusal has applied
 	applied   *entry // the position of the state machine
+
+	commitTerm raft.Term // the latest term of a commit that the process can have heard of
 }
 
 func (p *process) Now() time.Duration              { return p.w.now }
