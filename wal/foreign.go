@@ -22,14 +22,24 @@ func (h segmentHeader) belongsTo(owner Identity) bool {
 	return sameDisk && h.cluster == owner.Cluster && h.member == owner.Member
 }
 
-// foreignTo reports whether the segment holds batches of another log. A header without batches of its own proves
+// isForeign reports whether a segment holds batches of another log. A header without batches of its own proves
 // nothing: the file was only preallocated, or a misdirected write has replaced the header.
-func (im *segmentImage) foreignTo(owner Identity) bool {
+func (s *layout) isForeign(im *segmentImage) bool {
 	if im.blocks() == 0 {
 		return false
 	}
 	h, err := decodeSegmentHeader(im.block(0))
-	return err == nil && h.seq == im.seq && !h.belongsTo(owner) && im.nextBatch(h.salt, 1, im.blocks()).h != nil
+	if err != nil || h.seq != im.seq || h.belongsTo(s.owner) || s.adopted(h) {
+		return false
+	}
+	return im.nextBatch(h.salt, 1, im.blocks()).h != nil
+}
+
+// adopted reports whether an earlier release has already continued the log after another log's segment. A refusal would
+// come too late for that splice, and would lose all later entries. Segments are probed newest first, so s.foreign is
+// empty only if the superblock's durable position is in a segment of the log itself.
+func (s *layout) adopted(h segmentHeader) bool {
+	return h.incarnation == 0 && h.seq < s.super.floor.At.Seq && len(s.foreign) == 0
 }
 
 // foreignReason describes the foreign segments, for [CorruptError.Reason].

@@ -88,3 +88,19 @@ func TestMisdirectedSegmentHeader(t *testing.T) {
 	wantEntries(t, l, entries(1, 4, 1, 100))
 	must(t, l.Close())
 }
+
+// Releases up to 0.9 accepted a segment of another cluster, and continued the log after that segment.
+func TestAdoptedSegmentStaysInLog(t *testing.T) {
+	fs := writeLog(t, testID, 4, 2, 100)
+	name := path.Join(testDir, segmentName(1))
+	block, err := fs.Peek(name, 0, blockBytes)
+	must(t, err)
+	h, err := decodeSegmentHeader(block)
+	must(t, err)
+	h.cluster++
+	h.incarnation = 0
+	must(t, fs.Poke(name, 0, h.encode()))
+	l, _ := mustOpen(t, testOptions(fs))
+	wantEntries(t, l, entries(1, 4, 1, 100))
+	must(t, l.Close())
+}

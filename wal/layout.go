@@ -216,7 +216,7 @@ func (s *layout) probe(seq uint64) (seg *segmentInfo, inUse bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	if im.foreignTo(s.owner) {
+	if s.isForeign(im) {
 		s.foreign = append(s.foreign, seq)
 		seg.missing = true
 		return seg, false, nil
