@@ -94,11 +94,24 @@ func TestFutileTransfersBackOff(t *testing.T) {
 			t.Errorf("%d lines say %q", lines, message)
 		}
 	}
-	if lines := int64(strings.Count(logs.String(), "inbound peer connection failed")); lines > transfers.Load() {
-		t.Errorf("the follower has logged %d failures for %d transfers", lines, transfers.Load())
+	c.await("the follower's first logged failure", func() bool { return snapshotFailures(logs.String()) > 0 })
+	if lines := snapshotFailures(logs.String()); lines > transfers.Load() {
+		t.Errorf("the follower has logged %d failures for %d transfers:\n%s", lines, transfers.Load(), logs.String())
 	}
 	mem.SetInjector(nil)
 	c.ready(2)
+}
+
+// snapshotFailures counts the lines of a log that report a failed or declined inbound snapshot. Other connections log the
+// same message: a member that stops with unread bytes resets its connections.
+func snapshotFailures(log string) (count int64) {
+	for line := range strings.Lines(log) {
+		_, details, found := strings.Cut(line, "inbound peer connection failed")
+		if found && strings.Contains(details, "snapshot") {
+			count++
+		}
+	}
+	return count
 }
 
 // failedOffers returns the number of member i's snapshot transfers that have failed.
