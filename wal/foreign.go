@@ -23,23 +23,29 @@ func (h segmentHeader) belongsTo(owner Identity) bool {
 }
 
 // isForeign reports whether a segment holds batches of another log. A header without batches of its own proves
-// nothing: the file was only preallocated, or a misdirected write has replaced the header.
-func (s *layout) isForeign(im *segmentImage) bool {
+// nothing: the file was only preallocated, or a misdirected write has replaced the header. next is the segment that
+// links to im, or nil.
+func (s *layout) isForeign(im *segmentImage, next *segmentInfo) bool {
 	if im.blocks() == 0 {
 		return false
 	}
 	h, err := decodeSegmentHeader(im.block(0))
-	if err != nil || h.seq != im.seq || h.belongsTo(s.owner) || s.adopted(h) {
+	if err != nil || h.seq != im.seq || h.belongsTo(s.owner) || adopted(im, h.salt, next) {
 		return false
 	}
 	return im.nextBatch(h.salt, 1, im.blocks()).h != nil
 }
 
 // adopted reports whether an earlier release has already continued the log after another log's segment. A refusal would
-// come too late for that splice, and would lose all later entries. Segments are probed newest first, so s.foreign is
-// empty only if the superblock's durable position is in a segment of the log itself.
-func (s *layout) adopted(h segmentHeader) bool {
-	return h.incarnation == 0 && h.seq < s.super.floor.At.Seq && len(s.foreign) == 0
+// come too late for that splice, and would lose all later entries. The evidence is that next continues the chain of im's
+// batches. The segment's position is no evidence, because an interrupted copy can replace any file.
+func adopted(im *segmentImage, salt uint64, next *segmentInfo) bool {
+	if next == nil || next.open == nil {
+		return false
+	}
+	return slices.ContainsFunc(im.scan(salt, im.blocks()), func(sb scannedBatch) bool {
+		return sb.h != nil && sb.to == next.link.Block && sb.h.nextChain() == next.open.chain
+	})
 }
 
 // foreignReason describes the foreign segments, for [CorruptError.Reason].

@@ -36,17 +36,57 @@ func copyOver(t *testing.T, from, to *disk.Mem) {
 	names, err := from.List(testDir)
 	must(t, err)
 	for _, name := range names {
-		name = path.Join(testDir, name)
-		size, err := from.SizeOf(name)
-		must(t, err)
-		data, err := from.Peek(name, 0, size)
-		must(t, err)
-		_ = to.Delete(name) // the file may not exist
-		f, err := to.Create(name)
-		must(t, err)
-		_, err = f.WriteAt(data, 0)
-		must(t, errors.Join(err, f.Close()))
+		copyFileOver(t, from, to, name)
 	}
+}
+
+func copyFileOver(t *testing.T, from, to *disk.Mem, name string) {
+	t.Helper()
+	name = path.Join(testDir, name)
+	size, err := from.SizeOf(name)
+	must(t, err)
+	data, err := from.Peek(name, 0, size)
+	must(t, err)
+	_ = to.Delete(name) // the file may not exist
+	f, err := to.Create(name)
+	must(t, err)
+	_, err = f.WriteAt(data, 0)
+	must(t, errors.Join(err, f.Close()))
+}
+
+// relabel changes the cluster and the incarnation in a segment's header.
+func relabel(t *testing.T, fs *disk.Mem, seq uint64, incarnation raft.Incarnation) {
+	t.Helper()
+	name := path.Join(testDir, segmentName(seq))
+	block, err := fs.Peek(name, 0, blockBytes)
+	must(t, err)
+	h, err := decodeSegmentHeader(block)
+	must(t, err)
+	h.cluster++
+	h.incarnation = incarnation
+	must(t, fs.Poke(name, 0, h.encode()))
+}
+
+func wantForeignSegment(t *testing.T, fs *disk.Mem) {
+	t.Helper()
+	_, _, err := Open(testOptions(fs))
+	var corrupt *CorruptError
+	if !errors.As(err, &corrupt) || corrupt.Mendable() || !strings.Contains(corrupt.Reason, "belongs to another WAL") {
+		t.Fatalf("Open returns %v", err)
+	}
+}
+
+func wantSalvaged(t *testing.T, fs *disk.Mem, want []raft.Entry) {
+	t.Helper()
+	salvage, err := OpenSalvage(fs, testDir)
+	must(t, err)
+	defer salvage.Close()
+	var got []raft.Entry
+	must(t, salvage.Each(raft.EntryID{}, func(e raft.Entry) error {
+		got = append(got, e)
+		return nil
+	}))
+	must(t, sameEntries(got, want))
 }
 
 // A copy is written over the directory of another log, whose later segments link into the copy's first segment.
@@ -59,22 +99,8 @@ func TestCopyOverAnotherLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fs := writeLog(t, id, 5, 2, 200)
 			copyOver(t, writeLog(t, testID, 4, 5, 100), fs)
-
-			_, _, err := Open(testOptions(fs))
-			var corrupt *CorruptError
-			if !errors.As(err, &corrupt) || corrupt.Mendable() || !strings.Contains(corrupt.Reason, "belongs to another WAL") {
-				t.Fatalf("Open returns %v", err)
-			}
-
-			salvage, err := OpenSalvage(fs, testDir)
-			must(t, err)
-			defer salvage.Close()
-			var got []raft.Entry
-			must(t, salvage.Each(raft.EntryID{}, func(e raft.Entry) error {
-				got = append(got, e)
-				return nil
-			}))
-			must(t, sameEntries(got, entries(1, 4, 1, 100)))
+			wantForeignSegment(t, fs)
+			wantSalvaged(t, fs, entries(1, 4, 1, 100))
 		})
 	}
 }
@@ -89,18 +115,36 @@ func TestMisdirectedSegmentHeader(t *testing.T) {
 	must(t, l.Close())
 }
 
+// middleSegment is neither the oldest nor the newest segment of the logs that the next two tests write.
+const middleSegment = 3
+
+// segmentWriters has the incarnations that releases record in a segment's header.
+var segmentWriters = map[string]raft.Incarnation{"release 0.9": 0, "this release": testID.Incarnation + 1}
+
+// An interrupted copy replaces an older segment, and leaves the superblock and the newer segments.
+func TestCopyOverOlderSegment(t *testing.T) {
+	for name, incarnation := range segmentWriters {
+		t.Run(name, func(t *testing.T) {
+			fs := writeLog(t, testID, 4, 2, 100)
+			copyFileOver(t, writeLog(t, testID, 4, 2, 200), fs, segmentName(middleSegment))
+			relabel(t, fs, middleSegment, incarnation)
+			wantForeignSegment(t, fs)
+		})
+	}
+}
+
 // Releases up to 0.9 accepted a segment of another cluster, and continued the log after that segment.
 func TestAdoptedSegmentStaysInLog(t *testing.T) {
-	fs := writeLog(t, testID, 4, 2, 100)
-	name := path.Join(testDir, segmentName(1))
-	block, err := fs.Peek(name, 0, blockBytes)
-	must(t, err)
-	h, err := decodeSegmentHeader(block)
-	must(t, err)
-	h.cluster++
-	h.incarnation = 0
-	must(t, fs.Poke(name, 0, h.encode()))
-	l, _ := mustOpen(t, testOptions(fs))
-	wantEntries(t, l, entries(1, 4, 1, 100))
-	must(t, l.Close())
+	for name, incarnation := range segmentWriters {
+		t.Run(name, func(t *testing.T) {
+			fs := writeLog(t, testID, 4, 2, 100)
+			relabel(t, fs, middleSegment, incarnation)
+			l, _ := mustOpen(t, testOptions(fs))
+			wantEntries(t, l, entries(1, 4, 1, 100))
+			must(t, l.Close())
+
+			must(t, fs.Delete(path.Join(testDir, superName)))
+			wantSalvaged(t, fs, entries(1, 4, 1, 100))
+		})
+	}
 }

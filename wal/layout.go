@@ -206,8 +206,9 @@ func (s *layout) readInto(buf []byte, seq uint64, bytesMax int64) (*segmentImage
 //   - the file is truncated, since the missing part may have been durable.
 //
 // Otherwise the file was only preallocated, or a crash interrupted the write of its first batch. In both
-// cases the older segments contain the whole log. A segment of another log counts as missing.
-func (s *layout) probe(seq uint64) (seg *segmentInfo, inUse bool, err error) {
+// cases the older segments contain the whole log. A segment of another log counts as missing. next is the
+// segment that links to this file, or nil.
+func (s *layout) probe(seq uint64, next *segmentInfo) (seg *segmentInfo, inUse bool, err error) {
 	if seg, err := s.probeFast(seq); seg != nil || err != nil {
 		return seg, err == nil, err
 	}
@@ -216,7 +217,7 @@ func (s *layout) probe(seq uint64) (seg *segmentInfo, inUse bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	if s.isForeign(im) {
+	if s.isForeign(im, next) {
 		s.foreign = append(s.foreign, seq)
 		seg.missing = true
 		return seg, false, nil
@@ -314,7 +315,7 @@ func (s *layout) findNewest(seqs []uint64) (*segmentInfo, error) {
 		if seq < max(floor, s.super.start) {
 			break
 		}
-		seg, inUse, err := s.probe(seq)
+		seg, inUse, err := s.probe(seq, nil)
 		if err != nil || inUse {
 			return seg, err
 		}
@@ -338,7 +339,7 @@ func (s *layout) followLinks(newest *segmentInfo, seqs []uint64) error {
 		if seg.seq <= s.super.start || seg.link.Seq < s.super.start {
 			break
 		}
-		before, _, err := s.probe(seg.link.Seq)
+		before, _, err := s.probe(seg.link.Seq, seg)
 		if errors.Is(err, vfs.ErrNotExist) {
 			before, err = &segmentInfo{seq: seg.link.Seq, missing: true}, nil
 		}
