@@ -46,6 +46,17 @@ func (w *world) mayMixHistories(v *volume) bool {
 	return early || w.limits.Forked
 }
 
+// lacksStamps reports whether a volume has a WAL that no longer holds the first entry of a term.
+func (w *world) lacksStamps(v *volume) bool {
+	log, err := wal.OpenSalvage(v.fs, w.logDir())
+	if err != nil {
+		return false
+	}
+	defer log.Close()
+	rec := log.Recovered()
+	return !slices.ContainsFunc(rec.Terms, func(first raft.EntryID) bool { return first.Term > rec.Prev.Term })
+}
+
 // couldForget reports whether the operator has enabled a quorum to forget the successors of e:
 // an older disk came back, or a disk was wiped and e's configuration has yet to bind a voter.
 func (w *world) couldForget(e *entry) bool {

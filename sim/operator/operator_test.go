@@ -51,6 +51,7 @@ func TestNamed(t *testing.T) {
 		"sole-voter-beside-recovered-disk": {Refounded: true}, "repair-from-other-lineage": {Refounded: true},
 		"repair-over-other-lineage": {Refounded: true, Forked: true}, "snapshots-before-lineage": {Refounded: true},
 		"repair-over-fork": {Forked: true},
+		"copy-over-fork":   {Forked: true, Undetected: true}, "repair-from-fork": {Forked: true, Undetected: true},
 	}
 	var r Runner
 	for _, n := range named {

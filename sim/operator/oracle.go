@@ -28,7 +28,8 @@ type oracle struct {
 	mixedBlindly bool
 	// revertedPartly: files of different ages have met on a disk.
 	revertedPartly bool
-	// mayMixForks: after a lineage had forked, a copy was written over a disk, or a member has repaired the loss of all its snapshots.
+	// mayMixForks: after a lineage had forked, a copy was written over a disk that may be from the other side, or a member
+	// whose WAL has no stamps has repaired the loss of all its snapshots.
 	mayMixForks bool
 	limits      Limits
 }
@@ -72,15 +73,17 @@ func (w *world) observeStart(p *process) (opened func()) {
 		v.sawForce = false
 	}
 	before, interrupted := w.contentOf(v).last, v.interrupted
+	blind := v.damaged && before == nil && w.limits.Forked && w.lacksStamps(v)
+	disk := w.contentOf(v).Incarnation
 	w.spreadHorizon()
 	return func() {
 		if v.damaged {
 			w.noteRebuilt(v)
-			w.mayMixForks = w.mayMixForks || before == nil && w.limits.Forked
 		}
 		v.unread, v.interrupted, v.damaged = true, false, false
 		c := w.contentOf(v)
 		w.logf("%v runs as member %x of cluster %x on disk %x; its log ends at %v, committed up to %v", p, c.Member, c.Cluster, uint64(c.Incarnation), c.last, c.known)
+		w.mayMixForks = w.mayMixForks || blind && c.Incarnation == disk // a rejoin replaces the disk ID
 		w.checkLoaded(p, c.last)
 		p.applied = c.last.upTo(raft.Index(p.Replica.Apply.State().AppliedIndex()))
 		if checkForce != nil {
