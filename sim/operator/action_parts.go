@@ -56,7 +56,6 @@ func (m *machine) revertFiles(selected func(name string) bool) {
 			w.copyFile(m.copy.fs, v.fs, name)
 		}
 	}
-	w.revertedPartly = true
 	v.reverted = true
 	v.damaged = true
 	v.unread = true

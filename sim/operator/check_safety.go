@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/snapshot"
 )
 
 // checkFork runs before e counts as committed. A lineage has one history, outside the limits.
@@ -104,6 +105,8 @@ func (w *world) checkLastCopies() {
 			continue
 		}
 		if !a.truncated {
+			unexcused := func(b *ack) bool { return b.stored && !b.truncated && !b.stray && !stored(b) }
+			w.droppedBlindly = w.forkedEarly && !slices.ContainsFunc(w.acks, unexcused)
 			w.fail(lastCopy, "the last copy of %s, acknowledged at %v, was destroyed", a.key, a.entry)
 		}
 		w.logf("limit: the last copy of %s was truncated", a.key)
@@ -122,7 +125,19 @@ func (w *world) recountCopies() {
 	stored := w.storedWrites(untouched...)
 	for _, a := range w.acks {
 		a.stored, a.truncated = stored(a), false
+		a.stray = a.stored && w.isStray(a.entry)
 	}
+}
+
+// isStray reports whether a snapshot directory holds an entry that no member's log holds, as after a revert of the WAL.
+func (w *world) isStray(e *entry) (found bool) {
+	if slices.ContainsFunc(w.machines, func(m *machine) bool { return w.contentOf(m.volume).last.includes(e) }) {
+		return false
+	}
+	for _, m := range w.machines {
+		w.eachSnapshot(m.volume, dataDir, func(r *snapshot.Reader) { found = found || w.snapshots[r.Digest()].includes(e) })
+	}
+	return found
 }
 
 // checkRead judges a linearizable read by the writes that were acknowledged before it began.

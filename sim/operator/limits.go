@@ -30,7 +30,7 @@ func (w *world) undetectable(f *Failure) bool {
 	case merged.name:
 		return w.mixedBlindly || w.forkedEarly || w.mayMixForks
 	case lastCopy.name:
-		return w.mixedBlindly || w.forkedEarly && w.revertedPartly
+		return w.droppedBlindly
 	}
 	return w.mixedBlindly || w.forkedEarly && f.Check == noAlarm.name
 }

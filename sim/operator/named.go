@@ -167,6 +167,8 @@ var named = []struct{ name, text string }{
 	// Documented limits: a copy is written over the segments of a fork's other side; a repair fetches the other side's snapshot.
 	{"copy-over-fork", "fresh seed=13: stop all; copy all; start all; write; put; stop all; unmount 2; revert all; start all; stop 2; copy 2; remount 2; overwrite 2"},
 	{"repair-from-fork", "fresh seed=26 tiny: stop all; copy 1; start 1,2; write; write; stop 1,2; revert 1; start 1,3; write; revert-snapshots 2; start 2"},
+	// A documented limit: without stamps, the snapshot of the abandoned history is deleted like any old snapshot.
+	{"stray-snapshot-before-lineage", "late seed=71 tiny: stop all; revert-wal 1,2; start 1,2; start 3"},
 	// A voter is missing, and its disk may be the most advanced.
 	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; complete all"},
 }

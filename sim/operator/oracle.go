@@ -26,8 +26,8 @@ type oracle struct {
 	forkedEarly bool
 	// mixedBlindly: a member started from a snapshot and a WAL of different histories, within the limits.
 	mixedBlindly bool
-	// revertedPartly: files of different ages have met on a disk.
-	revertedPartly bool
+	// droppedBlindly: after a fork before the lineage ID, the only lost writes were those of stray snapshots.
+	droppedBlindly bool
 	// mayMixForks: after a lineage had forked, a copy was written over a disk that may be from the other side, or a member
 	// whose WAL has no stamps has repaired the loss of all its snapshots.
 	mayMixForks bool
@@ -48,6 +48,8 @@ type ack struct {
 	stored bool
 	// truncated: since then, a holder that did not know the entry to be committed has dropped it.
 	truncated bool
+	// stray: after that change, a snapshot directory held the write, but no member's log did.
+	stray bool
 }
 
 // shownState is the state that a linearizable read has returned.
