@@ -62,7 +62,9 @@ func (w *world) servingBesideReverted(m *machine) *process {
 		if !q.serves || q.Replica.Core.Status().Role != raft.Leader || !m.reaches(q.machine) {
 			continue
 		}
-		if m.process != nil && m.process.commitTerm > q.Replica.Core.Status().Term {
+		term := q.Replica.Core.Status().Term
+		later := func(head *entry) bool { return head.lineage == q.applied.lineage && head.Term > term }
+		if m.process != nil && m.process.commitTerm > term && slices.ContainsFunc(w.heads, later) {
 			continue // the leader belongs to a fork, and the member must not help it to commit
 		}
 		if row, _ := q.applied.rowAt(m); row.Voter && w.mayFollow(m, row, q.applied) {
@@ -136,6 +138,9 @@ func (w *world) checkResumed(p *process, end *entry) {
 		case m.process == nil || m.process.published || !m.reaches(p.machine):
 			w.fail(forked, "%v continues alone, although %v is unreachable or has served", p, m)
 		case c.last == nil && m.volume.damaged: // without a snapshot, the oracle can't place this WAL in the tree
+			if last := w.endOfWAL(m.volume); compareEnds(last, end.EntryID) > 0 {
+				w.fail(forked, "%v continues alone from %v, although the WAL of %v ends at %v", p, end, m, last)
+			}
 		case m != p.machine && !end.includes(c.known):
 			w.fail(merged, "%v continues alone from %v, although %v has committed %v", p, end, m, c.known)
 		case m != p.machine && compareEnds(c.last.EntryID, end.EntryID) > 0:
