@@ -164,6 +164,8 @@ var named = []struct{ name, text string }{
 	{"resumed-beside-bare-wals", "fresh seed=432192963 tiny: revert 2,3; copy all; revert-snapshots all +1.524s; revert-wal 2; revert-wal 2,3; serves all"},
 	// A recovered cluster has one disk, and must not stop a sole voter.
 	{"sole-voter-beside-recovered-disk", "grown: stop all; recover 2; stop 2; wipe 1; start 1; start 2; serves 1"},
+	// The damage includes the stamp of a term that a fork has repeated.
+	{"repair-without-stamp", "fresh seed=630963362 wal-dir: restart 2 +295ms; stop 1; revert-wal 2; overwrite all; copy 3; start 1; revert 3"},
 	// Documented limits: a copy is written over the segments of a fork's other side; a repair fetches the other side's snapshot.
 	{"copy-over-fork", "fresh seed=13: stop all; copy all; start all; write; put; stop all; unmount 2; revert all; start all; stop 2; copy 2; remount 2; overwrite 2"},
 	{"repair-from-fork", "fresh seed=26 tiny: stop all; copy 1; start 1,2; write; write; stop 1,2; revert 1; start 1,3; write; revert-snapshots 2; start 2"},

@@ -50,7 +50,7 @@ func TestNamed(t *testing.T) {
 		"copy-over-other-lineage": {Refounded: true}, "superblock-of-other-lineage": {Refounded: true}, "wal-of-other-lineage": {Refounded: true},
 		"sole-voter-beside-recovered-disk": {Refounded: true}, "repair-from-other-lineage": {Refounded: true},
 		"repair-over-other-lineage": {Refounded: true, Forked: true}, "snapshots-before-lineage": {Refounded: true},
-		"repair-over-fork":              {Forked: true},
+		"repair-over-fork": {Forked: true}, "repair-without-stamp": {Forked: true},
 		"stray-snapshot-before-lineage": {Forked: true, Undetected: true},
 		"copy-over-fork":                {Forked: true, Undetected: true}, "repair-from-fork": {Forked: true, Undetected: true},
 	}

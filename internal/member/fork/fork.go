@@ -87,6 +87,28 @@ func (l *Log) damagedWithinTerm(i raft.Index) bool {
 	})
 }
 
+// AfterLostStamp returns an intact entry that follows a damaged range in which a term begins, or nil if there is none.
+// The range may have held the only stamp that tells two leaders of that term apart, but the leaders' later entries
+// differ too. The result is the last such entry up to the index upTo, or else the entry directly after the range.
+func (l *Log) AfterLostStamp(upTo raft.Index) *raft.Entry {
+	rec := l.Recovered
+	k := slices.IndexFunc(l.Faults, func(f wal.Fault) bool { return TermAt(rec, f.First-1) != TermAt(rec, f.Last) })
+	if k < 0 {
+		return nil
+	}
+	first := l.Faults[k].Last + 1
+	at := min(max(upTo, first), rec.Last)
+	for _, f := range slices.Backward(l.Faults) {
+		if f.First <= at && at <= f.Last {
+			at = f.First - 1
+		}
+	}
+	if at < first {
+		return nil
+	}
+	return l.Entry(at)
+}
+
 // Check returns an error that wraps [ErrAbandoned] if the snapshot that meta describes provably belongs to another
 // history than the WAL. dir is the member's snapshot directory.
 func (l *Log) Check(dir *snapshot.Dir, meta raft.SnapshotMeta) error {

@@ -156,6 +156,26 @@ func TestRepairTakesNothingFromAnotherHistory(t *testing.T) {
 			committed(founded.term(2, 0xb2, 11).puts("theirs", 20).term(4, 0xb4, 30)),
 		},
 		{
+			"the damaged entry is the only proof of two leaders",
+			committed(ours).withBadEntry(21),
+			committed(trunk.term(4, 0xb4, 21).puts("theirs", 40)),
+		},
+		{
+			"the peer's snapshot covers the only proof of two leaders",
+			committed(ours).withBadEntry(21),
+			committed(trunk.term(4, 0xb4, 21).puts("theirs", 40)).compactedTo(25),
+		},
+		{
+			"the peer has left the term with two leaders",
+			committed(ours).committedTo(20).withBadEntry(21),
+			committed(trunk.term(4, 0xb4, 21).puts("theirs", 24).term(5, 0xb5, 40)),
+		},
+		{
+			"the peer has not committed the term with two leaders",
+			committed(ours).withBadEntry(21),
+			committed(trunk.term(4, 0xb4, 21).puts("theirs", 40)).committedTo(20),
+		},
+		{
 			"the peer has received a snapshot that contradicts the member's log",
 			committed(ours).withBadEntry(25),
 			committed(trunk).withReceivedSnapshot(trunk.term(5, 0xb5, 21).puts("theirs", 35)),
