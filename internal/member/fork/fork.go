@@ -87,26 +87,35 @@ func (l *Log) damagedWithinTerm(i raft.Index) bool {
 	})
 }
 
-// AfterLostStamp returns an intact entry that follows a damaged range in which a term begins, or nil if there is none.
+// AfterLostStamps returns, for each damaged range in which a term begins, an intact entry that follows the range.
 // The range may have held the only stamp that tells two leaders of that term apart, but the leaders' later entries
-// differ too. The result is the last such entry up to the index upTo, or else the entry directly after the range.
-func (l *Log) AfterLostStamp(upTo raft.Index) *raft.Entry {
+// differ too. Each result is the last such entry up to the index upTo, or else the entry directly after the range.
+func (l *Log) AfterLostStamps(upTo raft.Index) (entries []*raft.Entry) {
 	rec := l.Recovered
-	k := slices.IndexFunc(l.Faults, func(f wal.Fault) bool { return TermAt(rec, f.First-1) != TermAt(rec, f.Last) })
-	if k < 0 {
-		return nil
+	for _, lost := range l.Faults {
+		if TermAt(rec, lost.First-1) == TermAt(rec, lost.Last) {
+			continue
+		}
+		at := l.lastIntact(max(upTo, lost.Last+1))
+		if at <= lost.Last || len(entries) > 0 && entries[len(entries)-1].Index == at {
+			continue
+		}
+		if e := l.Entry(at); e != nil {
+			entries = append(entries, e)
+		}
 	}
-	first := l.Faults[k].Last + 1
-	at := min(max(upTo, first), rec.Last)
+	return entries
+}
+
+// lastIntact returns the highest index up to upTo that is neither in a damaged range nor beyond the WAL's end.
+func (l *Log) lastIntact(upTo raft.Index) raft.Index {
+	at := min(upTo, l.Recovered.Last)
 	for _, f := range slices.Backward(l.Faults) {
 		if f.First <= at && at <= f.Last {
 			at = f.First - 1
 		}
 	}
-	if at < first {
-		return nil
-	}
-	return l.Entry(at)
+	return at
 }
 
 // Check returns an error that wraps [ErrAbandoned] if the snapshot that meta describes provably belongs to another

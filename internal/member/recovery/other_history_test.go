@@ -78,7 +78,7 @@ func (m storedMember) committedTo(i raft.Index) storedMember {
 }
 
 func (m storedMember) withBadEntry(i raft.Index) storedMember {
-	m.badEntries = []raft.Index{i}
+	m.badEntries = append(slices.Clip(m.badEntries), i)
 	return m
 }
 
@@ -169,6 +169,11 @@ func TestRepairTakesNothingFromAnotherHistory(t *testing.T) {
 			"the peer has left the term with two leaders",
 			committed(ours).committedTo(20).withBadEntry(21),
 			committed(trunk.term(4, 0xb4, 21).puts("theirs", 24).term(5, 0xb5, 40)),
+		},
+		{
+			"the second of two damaged entries is the only proof of two leaders",
+			committed(ours).withBadEntry(11).withBadEntry(21),
+			committed(trunk.term(4, 0xb4, 21).puts("theirs", 40)).committedTo(20),
 		},
 		{
 			"the peer has not committed the term with two leaders",

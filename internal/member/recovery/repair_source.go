@@ -62,26 +62,27 @@ func (r *repair) checkSource(url string, response Response) (source, error) {
 	if r.conflicts(peer.fork, peer.commit) {
 		return peer, errOtherHistory
 	}
-	return peer, r.compareAfterLostStamp(peer)
+	return peer, r.compareAfterLostStamps(peer)
 }
 
-// compareAfterLostStamp covers a fork that the stamps can't show, because the damage includes the first entry of a term.
+// compareAfterLostStamps covers a fork that the stamps can't show, because the damage includes the first entry of a term.
 // It compares a later entry with the peer's copy. The two logs seem to agree up to that entry, which is as late as
 // possible, so that the peer is unlikely to have compacted it. A peer without the entry proves nothing, and stays usable.
-func (r *repair) compareAfterLostStamp(peer source) error {
+func (r *repair) compareAfterLostStamps(peer source) error {
 	upTo := peer.commit.Index
 	if peer.fork > 0 {
 		upTo = peer.fork - 1
 	}
-	own := fork.Of(r.own).AfterLostStamp(upTo)
-	if own == nil {
-		return nil
+	for _, own := range fork.Of(r.own).AfterLostStamps(upTo) {
+		copies, err := r.host.Entries(peer.url, wal.Wanted{First: own.Index, Last: own.Index, End: own.ID()})
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(copies, func(e raft.Entry) bool { return e.ID() == own.ID() && e.CRC != own.CRC }) {
+			return errOtherHistory
+		}
 	}
-	copies, err := r.host.Entries(peer.url, wal.Wanted{First: own.Index, Last: own.Index, End: own.ID()})
-	if slices.ContainsFunc(copies, func(e raft.Entry) bool { return e.ID() == own.ID() && e.CRC != own.CRC }) {
-		return errOtherHistory
-	}
-	return err
+	return nil
 }
 
 // conflicts reports whether it is unsafe to use a peer's data. id identifies an entry in the peer's log. from is the
