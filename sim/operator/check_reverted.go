@@ -96,7 +96,8 @@ func (w *world) mayFollow(m *machine, row raft.Member, head *entry) bool {
 
 // mustResume reports whether the cluster has to continue from this machine's disk, whichever disks
 // were reverted. Every voter has just started on its own disk, all know one configuration to be
-// committed, and none has ever run beside a log that is more advanced than this one.
+// committed, and none has ever run beside a log that is more advanced than this one. No log shows a second leader
+// of a term, whose entries may have been acknowledged.
 func (w *world) mustResume(best *machine) bool {
 	end := w.contentOf(best.volume).last
 	voters := w.votersAfter(end)
@@ -110,7 +111,7 @@ func (w *world) mustResume(best *machine) bool {
 		}
 		row, _ := end.rowAt(m)
 		return v.Incarnation != row.Incarnation || v.known.config != end.config || v.last.config != end.config ||
-			!end.includes(v.known) || compareEnds(v.horizon, end.EntryID) > 0
+			!end.includes(v.known) || compareEnds(v.horizon, end.EntryID) > 0 || v.last.clashes(end)
 	})
 }
 

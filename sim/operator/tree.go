@@ -51,6 +51,17 @@ func (e *entry) agrees(other *entry) bool {
 	return e.lineage == other.lineage && (e.includes(other) || other.includes(e))
 }
 
+// clashes reports whether two logs with a common prefix have different entries with the same index and term, so that
+// the term had two leaders.
+func (e *entry) clashes(other *entry) bool {
+	for ; !other.includes(e); e = e.parent {
+		if other.upTo(e.Index).EntryID == e.EntryID {
+			return true
+		}
+	}
+	return false
+}
+
 // upTo cuts the log that ends at e after an index.
 func (e *entry) upTo(index raft.Index) *entry {
 	for e.Index > index {
