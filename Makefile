@@ -147,7 +147,7 @@ test-long: ## the long checks, the oldest pass first, FOR=1h (resumes); CHECKS=s
 	@$(GO) build -o $(BIN)/test-long ./internal/test/long
 	@$(BIN)/test-long -for '$(if $(filter file,$(origin FOR)),1h,$(FOR))' -only '$(CHECKS)' $(if $(filter-out 0,$(AGAIN)),-again)
 
-lint: lint-sources ## gofmt, vet and staticcheck in every module (MODULES=. for the main one), and the import rules
+lint: lint-sources ## gofmt, vet and staticcheck in every module (MODULES=. for the main one), and the order of layers
 	$(GO) test -vet=off -count=1 ./internal/test/lint/...
 
 lint-format:
@@ -164,7 +164,7 @@ test-grpc-go: build-plan ## the server's tests of RPC behavior with --rpc-server
 # This build shares no cache with the others, so it is not optimized. The probe fails on a host that can't run the build.
 GO_386    = GOARCH=386 CGO_ENABLED=0
 FLAGS_386 = '-gcflags=all=-N -l -dwarf=false'
-AGED      = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestAged' ./raft ./mvcc ./wal ./snapshot ./transport ./server)))
+AGED      = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestAged' ./raft ./mvcc ./wal ./snapshot ./transport ./member ./server)))
 
 test-32-bit: ## the tests that start with old clocks and counters, in a 32-bit build (part of make test-full)
 	@if $(GO_386) $(GO) run $(FLAGS_386) internal/test/platforms/testdata/empty.go; then \

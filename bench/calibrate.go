@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
-	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/member/batching"
 	"github.com/holdfast-db/holdfast/server/batch"
 )
 

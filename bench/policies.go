@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/policybench"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
-	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/member/batching"
 )
 
 // policyFlags turn bench wal and bench replication into a comparison of batching policies.

@@ -21,9 +21,9 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/explore"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 )
 
 const exploreHelp = `Visualize Raft in a browser. The explorer runs the production code in the deterministic

@@ -11,9 +11,9 @@ import (
 
 	"github.com/holdfast-db/holdfast/course/internal/lab"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/external"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
+	"github.com/holdfast-db/holdfast/sim/laboratory/external"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 )
 
 const labHelp = `Write parts of Raft, the WAL and the MVCC store yourself. A lab removes a few functions

@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/lab"
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 )
 
 const labGradeHelp = `Compile the simulator with the lab's file in DIR, and run the lab's checks.

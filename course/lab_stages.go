@@ -16,10 +16,10 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
+	"github.com/holdfast-db/holdfast/sim/laboratory/protocols"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // This file has the parts of "holdfast lab" that only the labs with stages use.

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/lab"
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/fold"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/fold"
 )
 
 // traceFlags are the flags of "holdfast lab trace" that help to debug a Raft.

@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/mvcc/mvccmodel"
 )
 
 // Few keys, close to each other, so that everything meets everything.

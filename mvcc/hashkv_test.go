@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/mvcc/mvccmodel"
 )
 
 // script runs "put k v", "del k", "delall", "compact rev" on a store and its

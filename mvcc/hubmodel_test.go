@@ -7,8 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/mvcc/mvccmodel"
 )
 
 // hubModel checks what a hub sends against the model's changes: each watcher gets

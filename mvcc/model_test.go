@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-db/holdfast/internal/test/fuzz"
-	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/mvcc/mvccmodel"
 )
 
 // leaseBook is a lessor for tests: which keys hang on which lease.
@@ -110,7 +110,7 @@ func (m *machine) delete(t *rapid.T) {
 	same(t, q, got, rep, m.o.DeleteRange(q), nil, err, err2)
 }
 
-// revoke ends a lease as server/state does: its keys, sorted, in one revision.
+// revoke ends a lease as member/state does: its keys, sorted, in one revision.
 func (m *machine) revoke(t *rapid.T) {
 	id := leaseIDs[rapid.IntRange(0, 1).Draw(t, "lease")]
 	var keys [][]byte

@@ -10,9 +10,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 func TestCloneBesideRunningCluster(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/holdfast-db/holdfast/server/discovery"
+	"github.com/holdfast-db/holdfast/server/internal/discovery"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/tracing"
+	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // Copies of all disks start in reach of the cluster, as in a restore drill: each copy ends

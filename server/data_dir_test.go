@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/recovery"
 )
 
 // The log is in --wal-dir and nowhere else. A start is refused if data

@@ -14,7 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server/discovery"
+	"github.com/holdfast-db/holdfast/server/internal/discovery"
 )
 
 // newDiscoveringCluster configures n members of a new cluster that find each

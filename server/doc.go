@@ -14,7 +14,7 @@
 //     run), import_backlog.go (writes that etcd's database lacks), revision.go (where revisions continue).
 //   - Recovery by an operator: find_data.go and check_data.go (inspect a stopped member), recover.go (continue after a
 //     lost quorum), salvage.go (write the intact data to a file), clone.go (make a separate cluster from a copy).
-//     Package internal/member/recovery decides a member's automatic recovery, and rejoin.go reports the end of a rejoin.
+//     Package member/recovery decides a member's automatic recovery, and rejoin.go reports the end of a rejoin.
 //   - etcd's folder "member": member_folder.go, member_folder_advice.go.
 //   - Warnings after a restart: newest_snapshot.go, overdue_compaction.go.
 //
@@ -59,7 +59,7 @@
 //	stopwatch       durations from the monotonic clock
 //
 // The packages above leave the decisions about consensus, storage and automatic recovery to
-// deterministic code in internal/member/recovery, server/replica and the packages that they
+// deterministic code in member/recovery, member/replica and the packages that they
 // import, which include these internal packages:
 //
 //	admission       which waiting write goes next, and why a write waits
@@ -73,8 +73,8 @@
 //
 // Three public subpackages form the core of the store:
 //
-//	server/replica   combines Raft, the WAL and the state machine into a member
-//	server/state     the replicated state machine
+//	member/replica   combines Raft, the WAL and the state machine into a member
+//	member/state     the replicated state machine
 //	server/api       etcd's gRPC services
 //
 // The other subpackages exist for compatibility with etcd, and are not needed to understand the

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
-	"github.com/holdfast-db/holdfast/internal/member/setaside"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

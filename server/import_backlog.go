@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/server/internal/datadir"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 )
 
 // ErrMissingWrites is returned by an import or a restore of etcd's own database, if etcd's WAL has committed writes that

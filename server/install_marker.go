@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 const (

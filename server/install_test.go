@@ -20,8 +20,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server/internal/datadir"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 )
 
 func noError(t *testing.T, errs ...error) {

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
-	"github.com/holdfast-db/holdfast/server/internal/datadir"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 )
 
 // memberFolder applies the rules of package datadir to a member's settings.

@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/setaside"
-	"github.com/holdfast-db/holdfast/server/interchange"
-	"github.com/holdfast-db/holdfast/server/internal/datadir"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
+	"github.com/holdfast-db/holdfast/server/offline/setaside"
 )
 
 // ErrMemberFolder is returned by Start if the folder "member" does not belong to the data beside it.

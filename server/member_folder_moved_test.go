@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

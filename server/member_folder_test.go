@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/setaside"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/internal/datadir"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
+	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

@@ -8,12 +8,12 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/testdisk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/driver"
 	"github.com/holdfast-db/holdfast/server/internal/front"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // prepare makes the directories and reads the certificates.

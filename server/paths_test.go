@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/state"
 )
 
 // Where a commit takes longer than the request timeout, publishing succeeds once an earlier

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // A member's disk is emptied, damaged or exchanged while the others go on. It comes back as

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/interchange"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // RehearseImport returns what ImportSnapshot would return, except for the cluster ID, and creates no member. It keeps

@@ -3,7 +3,7 @@ package server
 import (
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
 )
 
 // rejoinedPause is how often a readmitted member checks whether it has caught up.

@@ -16,20 +16,20 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/server/internal/token"
 	"github.com/holdfast-db/holdfast/server/internal/upkeep"
-	"github.com/holdfast-db/holdfast/server/token"
 )
 
 // These tests check rows of docs/reference/time.md. The other rows of its first table have these tests:
 //
-//   - leases: server/replica/restart_timers_test.go:TestLeaseTimeAfterRestart
-//   - simple tokens: server/token/restart_test.go:TestRestartsMatchUninterruptedKeeper
+//   - leases: member/replica/restart_timers_test.go:TestLeaseTimeAfterRestart
+//   - simple tokens: server/internal/token/restart_test.go:TestRestartsMatchUninterruptedKeeper
 //   - certificates: server/internal/certwatch/watcher_test.go:TestExpiry
 //   - compaction: server/internal/upkeep/compactor_test.go:TestCompactionIsNeverEarly
-//   - scrubbing: server/replica/restart_timers_test.go:TestScrubFollowsEachStart
-//   - campaigns: server/replica/first_election_test.go:TestFirstWait
+//   - scrubbing: member/replica/restart_timers_test.go:TestScrubFollowsEachStart
+//   - campaigns: member/replica/first_election_test.go:TestFirstWait
 //   - a delayed rejoin: server/wrong_state_test.go:TestMemberWithBadMemoryStaysOut
 
 // newTokenCluster returns one member with authentication, and a learner that has been added but never started.

@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/holdfast-db/holdfast/server/interchange"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // SnapshotSummary is what VerifySnapshot has found in a file.

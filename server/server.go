@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/certwatch"
 	"github.com/holdfast-db/holdfast/server/internal/detour"
@@ -22,8 +22,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/server/internal/upkeep"
-	"github.com/holdfast-db/holdfast/server/tracing"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 

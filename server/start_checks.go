@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )

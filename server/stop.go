@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // Limits for the steps of a stop.

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/test/wrongstate"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // spoilState gives a member that is stopped a snapshot in which another value stands than

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // memberVerbs are an operator's requests to the leader.

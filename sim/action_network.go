@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // networkVerbs drop, delay, duplicate and misdeliver frames.

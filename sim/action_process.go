@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // processVerbs stop, pause and start processes and machines, and disturb their clocks.

@@ -3,8 +3,8 @@ package sim
 import (
 	"fmt"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // worldVerbs end the faults, or direct the clients.

@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // actor drives one of a member's three state machines (core, log and apply). The server runs each on a goroutine;

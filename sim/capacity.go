@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/failcall"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/host"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"

@@ -3,8 +3,8 @@ package sim
 import (
 	"errors"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // checkHungMember checks that the clients of a member whose disk hangs are not left waiting, while the other members

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // checkIdle checks that an actor, one of a member's event loops, has no output at a tick that it has declared

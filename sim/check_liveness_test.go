@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // TestMoveListedAfterHeal: an operator asked for a member's new address, and it is listed

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // checkConfigTransition checks that, between two consecutive committed configurations, the set of voters

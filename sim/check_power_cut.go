@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // cutSampler chooses the disk operations at which checkPowerCut runs. A trial costs a whole recovery, so the sampler

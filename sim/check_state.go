@@ -3,11 +3,11 @@ package sim
 import (
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/mvcc/mvccmodel"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 

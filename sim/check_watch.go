@@ -1,8 +1,8 @@
 package sim
 
 import (
-	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/mvcc/mvccmodel"
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 

@@ -4,10 +4,10 @@ import (
 	"errors"
 
 	"github.com/holdfast-db/holdfast/linearizability"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // errConnectionLost is a client's error when the member's process exits.
@@ -402,7 +402,7 @@ func (a Answer) String() string {
 	return [...]string{"pending", "ok", "refused", "ambiguous"}[a]
 }
 
-// classify maps a reply's error to an outcome, as documented in server/replica/api.go.
+// classify maps a reply's error to an outcome, as documented in member/replica/api.go.
 func classify(err error) Answer {
 	switch {
 	case err == nil:

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/authmodel"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/auth/authmodel"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
 // In some runs an administrator creates users and roles, enables authentication, and keeps changing permissions while
-// the clients work. Passwords and tokens (server/api, server/token) are not simulated. A request carries only their
+// the clients work. Passwords and tokens (server/api, server/internal/token) are not simulated. A request carries only their
 // result: a user name and the member's auth revision.
 
 // usersMax is the number of users besides root; each has a role of its own.

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // TestAuthModelAgrees: the model of users and roles and the real table answer

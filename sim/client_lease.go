@@ -3,9 +3,9 @@ package sim
 import (
 	"fmt"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // leaseBook is the simulator's own record of each lease, in true time.

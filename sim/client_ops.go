@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // opKind is a kind of request.

@@ -5,9 +5,9 @@ import (
 	"math"
 
 	"github.com/holdfast-db/holdfast/linearizability"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 

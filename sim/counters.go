@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // Counters count the situations that occurred in a run. A campaign uses them to measure its coverage (see [Marks]).

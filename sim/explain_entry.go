@@ -47,13 +47,13 @@ func (x *explainer) commitment(e *Explanation, id raft.EntryID) {
 	switch {
 	case replaced && x.forcedBetween(id, rival):
 		e.say("Abandoned: an operator forced a member to start a new cluster, whose log has another entry at index %d.", id.Index)
-		e.cite("", "server/replica/force_new_cluster.go")
+		e.cite("", "member/replica/force_new_cluster.go")
 	case replaced && min(r.marked, r.committed) <= x.now:
 		e.say("Conflict: this entry and an entry of term %d have both been treated as committed at index %d. Raft's rules exist to prevent that.", rival.Term, id.Index)
 		e.cite("§5.4.3", "raft/commit.go")
 	case r.committed <= x.now && r.forced:
 		e.say("Committed: an operator forced n%d to start a new cluster from its own log, without a majority of the old one.", r.markedBy)
-		e.cite("", "server/replica/force_new_cluster.go")
+		e.cite("", "member/replica/force_new_cluster.go")
 	case r.committed <= x.now && r.through == id:
 		e.say("Committed: the leader of term %d created this entry and replicated it on a majority.", id.Term)
 		e.cite("§5.3", "raft/commit.go")

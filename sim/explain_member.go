@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
@@ -102,12 +102,12 @@ func (x *explainer) role(e *Explanation, m *memberView) {
 	case m.Awaits == string(reason.Starting):
 		e.say("n%d is not running Raft yet: its disk is empty, so it asks its peers whether their cluster already knows it.", m.id)
 		e.say("If so, it repeats that check for 5 s before it concludes that it has lost its data. It then asks the cluster to readmit it.")
-		e.cite("", "internal/member/recovery/found.go")
+		e.cite("", "member/recovery/found.go")
 	case m.Awaits == string(reason.Rejoining):
 		x.rejoin(e, m)
 	case m.Awaits == string(reason.Repairing):
 		e.say("n%d is not running Raft yet: it has found damaged data on its disk, and waits for intact copies from its peers.", m.id)
-		e.cite("", "internal/member/recovery/repair.go")
+		e.cite("", "member/recovery/repair.go")
 	case m.Recovering:
 		e.say("n%d is starting, and is not running Raft yet: it must first recover its data or join the cluster.", m.id)
 	case !m.Up:
@@ -143,7 +143,7 @@ func (x *explainer) rejoin(e *Explanation, m *memberView) {
 	if x.leader() == nil {
 		e.say("There is no leader now.")
 	}
-	e.cite("", "internal/member/recovery/rejoin.go")
+	e.cite("", "member/recovery/rejoin.go")
 }
 
 // lastNote returns a member's latest note that passes a test, or nil.
@@ -177,8 +177,8 @@ var frameRules = map[string]rule{
 	"ReadIndexReply!":      {"The sender can't confirm a read index.", "thesis §6.4", "raft/read.go"},
 	"Announce":             {"The sender announces its current start, so that its peers can detect a later start from an older copy of its disk. This is an addition to Raft.", "", "raft/rollback.go"},
 	"Disown":               {"The sender remembers more of the receiver than the receiver's disk holds, so the receiver must stop. This is an addition to Raft.", "", "raft/rollback.go"},
-	"forward":              {"A member forwards client requests to the member that it knows as the leader.", "", "server/replica/forward.go"},
-	"forward-reply":        {"The sender responds to forwarded client requests.", "", "server/replica/forward.go"},
+	"forward":              {"A member forwards client requests to the member that it knows as the leader.", "", "member/replica/forward.go"},
+	"forward-reply":        {"The sender responds to forwarded client requests.", "", "member/replica/forward.go"},
 }
 
 // frame explains a message between members.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
@@ -17,7 +17,7 @@ func (x *explainer) request(s Subject) (*Explanation, error) {
 		return nil, fmt.Errorf("client %d sent no request to n%d at %s", s.Client, s.Node, syntax.FormatSeconds(s.Began))
 	}
 	ask := &x.film.Asked[i]
-	e := &Explanation{Title: cmp.Or(ask.By, "A client") + " " + ask.Text, Code: "server/replica/doc.go"}
+	e := &Explanation{Title: cmp.Or(ask.By, "A client") + " " + ask.Text, Code: "member/replica/doc.go"}
 	ops := x.ledger.w.load.ops
 	k := slices.IndexFunc(ops, func(o *op) bool { return o.call == s.Began && o.client == s.Client })
 	switch {
@@ -26,7 +26,7 @@ func (x *explainer) request(s Subject) (*Explanation, error) {
 	case ask.Client >= operatorIDs:
 		x.change(e, x.changes[ask.Client-operatorIDs])
 	case k < 0:
-		e.quote(rule{"A watch delivers a change after its member has applied the entry.", "", "server/replica/apply_watch.go"})
+		e.quote(rule{"A watch delivers a change after its member has applied the entry.", "", "member/replica/apply_watch.go"})
 	default:
 		x.outcome(e, ops[k])
 	}
@@ -35,7 +35,7 @@ func (x *explainer) request(s Subject) (*Explanation, error) {
 
 // change explains an operator's request to change the membership.
 func (x *explainer) change(e *Explanation, f *filmedChange) {
-	e.cite("§6", "server/replica/reconfigure.go")
+	e.cite("§6", "member/replica/reconfigure.go")
 	switch {
 	case f.Answered < 0 || f.Answered > x.now:
 		e.say("The operator is waiting for a response from n%d.", f.Node)
@@ -87,7 +87,7 @@ func (x *explainer) write(e *Explanation, o *op) {
 		}
 	}
 	if id.Index == 0 {
-		e.quote(rule{"No member has begun to store the write. Only a leader creates entries; other members forward writes to the leader.", "thesis §6.2", "server/replica/writes.go"})
+		e.quote(rule{"No member has begun to store the write. Only a leader creates entries; other members forward writes to the leader.", "thesis §6.2", "member/replica/writes.go"})
 		return
 	}
 	e.say("The write was appended as entry %d in term %d.", id.Index, id.Term)
@@ -101,7 +101,7 @@ func (x *explainer) read(e *Explanation, o *op, answer Answer) {
 		e.say("Violation: this read is stale. %s", x.staleness(o))
 		e.quote(rule{"A linearizable read must reflect every write that was acknowledged before the read was sent. A leader must therefore confirm with a majority, after the read has arrived, that it is still the leader.", "thesis §6.4", "raft/read.go"})
 	case o.query.Serializable:
-		e.quote(rule{"A serializable read returns the state that one member has applied. That state can be stale.", "", "server/replica/reads.go"})
+		e.quote(rule{"A serializable read returns the state that one member has applied. That state can be stale.", "", "member/replica/reads.go"})
 	case o.unconfirmed:
 		e.quote(rule{"In this run a leader serves a read without confirming that it is still the leader, so the result can be stale.", "§8", "raft/read.go"})
 	case answer == AnswerPending && m != nil && m.leads() && m.Commit >= m.First && uint64(m.termAt(raft.Index(m.Commit))) < m.Term:

@@ -220,7 +220,7 @@ func TestExplanationsOfForcedCluster(t *testing.T) {
 		}
 		return Options{Scenario: s, Film: true}
 	})
-	if seen["server/replica/force_new_cluster.go"] == 0 {
+	if seen["member/replica/force_new_cluster.go"] == 0 {
 		t.Errorf("no entry was explained as forced: %v", seen)
 	}
 }

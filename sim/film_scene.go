@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/raft"
 )
 

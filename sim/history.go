@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/linearizability"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // history converts the clients' operations and watches to a history for package linearizability. That package is

@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // ledger records, for Result.Explain, what is true of a filmed run although no single member may

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 

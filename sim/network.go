@@ -6,8 +6,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 	"github.com/holdfast-db/holdfast/transport"

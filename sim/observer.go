@@ -1,9 +1,9 @@
 package sim
 
 import (
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // observer is notified of the events of a run. It is the simulator's only connection to the film, which camera records.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/mvcc/mvccmodel"
 )
 
 // A program's requests take the path of the built-in workload, so the same checks see them.

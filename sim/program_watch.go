@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // Watch delivers the changes of a key or a range, in order and without gaps. After a member's

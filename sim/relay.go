@@ -3,13 +3,13 @@ package sim
 import (
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/host"
 	"github.com/holdfast-db/holdfast/sim/internal/wire"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // By default the network is that of the Raft paper: it carries single frames, and a cut link stays

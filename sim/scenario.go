@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 	"github.com/holdfast-db/holdfast/transport"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // When a claim or an expectation fails, the message says what is true instead. The functions in this file write those

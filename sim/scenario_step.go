@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/linearizability"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // stepOf parses a step. text is the whole line, from which narration steps take their text verbatim.

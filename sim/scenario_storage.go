@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // noteView: the scenario chooses what the explorer shows. Note.What names the view.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/linearizability"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // A condition about storage names a subject, and gives the words that describe it:

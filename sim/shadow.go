@@ -3,8 +3,8 @@ package sim
 import (
 	"fmt"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // shadow is the simulator's record of a member's durable Raft state, built from the writes whose sync has

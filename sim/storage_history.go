@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/linearizability"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 )
 
 // Bounds of a history that is judged after each response. The search is exponential in the

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/omit"
 	"github.com/holdfast-db/holdfast/transport"
 )

@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

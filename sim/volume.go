@@ -4,7 +4,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

@@ -60,7 +60,7 @@
 // it at the first invalid part.
 //
 // A [Sender] verifies the hashes as it reads, so corruption is detected on the member that has the
-// damaged file. Package server/replica then writes a new snapshot.
+// damaged file. Package member/replica then writes a new snapshot.
 //
 // # Design decisions
 //

@@ -34,7 +34,7 @@ const (
 	KindRefusal
 	// KindStanding reports whether each of the connection's two processes is confirmed as the only
 	// process with its member ID. A duplicate could be running on a copy of the member's disk (see
-	// package internal/member/peering).
+	// package transport/peering).
 	KindStanding
 	// KindTunnel requests or opens a connection to a member that can't be dialed.
 	KindTunnel
@@ -69,7 +69,7 @@ func (k Kind) PayloadMax() int {
 }
 
 // Frame is the unit of transmission on a connection. The payloads of KindForward and
-// KindForwardReply are defined by server/replica, and are opaque to this package.
+// KindForwardReply are defined by member/replica, and are opaque to this package.
 type Frame struct {
 	Kind    Kind
 	Payload []byte
@@ -102,7 +102,7 @@ type Hello struct {
 	Boot        uint64
 	Snapshot    bool // the connection carries one snapshot stream
 	// Term and Durable are the sender's term and last durable entry. They appear in logs, and let
-	// package internal/member/peering recognize a process that runs on an outdated copy of a disk. Package raft
+	// package transport/peering recognize a process that runs on an outdated copy of a disk. Package raft
 	// does not rely on them: it detects lost state from a field of its own messages (see raft.Life).
 	Term    raft.Term
 	Durable raft.EntryID

@@ -1,4 +1,4 @@
-// Package vfs is the file system interface of packages wal, snapshot and server/replica.
+// Package vfs is the file system interface of packages wal, snapshot and member/replica.
 //
 // It has two implementations. [OS] is the operating system's file system, which those
 // packages use when they are given a nil [FS]. [Mem] is an in-memory file system for

@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/course/engine"
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
-	"github.com/holdfast-db/holdfast/internal/laboratory/external"
+	"github.com/holdfast-db/holdfast/sim/laboratory/external"
 	"github.com/holdfast-db/holdfast/vfs"
 )
 

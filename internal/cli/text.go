@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // Visible escapes the unprintable characters in text from a member, so that the text can't control the terminal.

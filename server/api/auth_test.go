@@ -22,10 +22,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/password"
-	"github.com/holdfast-db/holdfast/server/state"
-	"github.com/holdfast-db/holdfast/server/token"
+	"github.com/holdfast-db/holdfast/server/internal/token"
 )
 
 // refused checks that a request failed with an error, and without a reply.

@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 )
 
 // authorizeRead checks a read's permission in the same view that the read will use, and returns that view. If a

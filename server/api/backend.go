@@ -6,19 +6,19 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
-	"github.com/holdfast-db/holdfast/server/token"
+	"github.com/holdfast-db/holdfast/server/internal/token"
 )
 
 // Backend is the services' interface to a running member. The server implements it over a Replica: type Member in
 // server/internal/driver. Tests implement it over a bare state machine. It has no grpc-go and no protobuf types, so
 // another front end can use it, too. Package server/internal/optional declares the further methods that a Backend may have.
 //
-// All methods are safe for concurrent use. Errors are those of this package, server/replica, server/state and mvcc, or
+// All methods are safe for concurrent use. Errors are those of this package, member/replica, member/state and mvcc, or
 // ctx's; ToGRPC maps them to etcd's codes and texts.
 type Backend interface {
 	// Propose replicates one request and returns its result once this member

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // DataDirRemovedTag starts the entry for Status.DataDirRemoved in the Status RPC's errors.

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
-	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
+	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/optional"
 )

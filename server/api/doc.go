@@ -1,6 +1,6 @@
 // Package api implements etcd's v3 gRPC services on top of the replicated state machine. etcd's
 // protobufs, error texts and special cases are confined to this package; the packages below use
-// only the types of mvcc and server/state.
+// only the types of mvcc and member/state.
 //
 // # The path of a put
 //
@@ -19,7 +19,7 @@
 // from Backend.View and reads the view on its own goroutine, so no actor waits for a read. A
 // read-only transaction does the same; all other transactions go through the Raft log.
 //
-// Most requests take a fast path (direct.go): they pass these checks against the member's local
+// Most requests take a fast path (fast_path.go): they pass these checks against the member's local
 // state, and no goroutine waits for the cluster on their behalf. The methods above handle the
 // remaining requests, and only those methods reject a request.
 //
@@ -65,7 +65,7 @@
 //   - Checks of every request: guard.go and intercept.go; client_limit.go. Package waitlimit limits retries.
 //   - Permissions: rules.go, caller.go, authorize.go.
 //   - Users and logins: auth.go, login.go. Package password computes the hashes.
-//   - Keys: kv.go, direct.go (the fast path), range_stream.go, txn_predict.go; validation in check.go and
+//   - Keys: kv.go, fast_path.go (the fast path), range_stream.go, txn_predict.go; validation in check.go and
 //     intervals.go.
 //   - Watches: watch.go, watch_auth.go, watch_message.go.
 //   - Leases: lease.go; keep-alive streams in keepalive.go, keepalive_auth.go and renewal_queue.go.

@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
-	"github.com/holdfast-db/holdfast/server/token"
+	"github.com/holdfast-db/holdfast/server/internal/token"
 )
 
 // fakeBackend is a member without raft, log or network: a state machine behind a

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/holdfast-db/holdfast/internal/member/feed"
-	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/server/internal/optional"
 )
 

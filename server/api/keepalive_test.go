@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // gatheringBackend answers no renewal before as many are under way as it waits for.

@@ -7,12 +7,12 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // Range reads keys from a view, on the caller's goroutine.

@@ -13,11 +13,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
-	"github.com/holdfast-db/holdfast/server/state"
-	"github.com/holdfast-db/holdfast/server/token"
+	"github.com/holdfast-db/holdfast/server/internal/token"
 )
 
 var (

@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 )
 
 // grantTries limits the attempts to find an unused lease ID.

@@ -10,11 +10,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/bufferpool"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // This file encodes large ranges directly from the view. Intermediate rows and messages for a million keys would cost

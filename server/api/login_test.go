@@ -15,11 +15,11 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/password"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // newLoginTester has one bcrypt slot, in which a comparison takes a second of synctest's time. bob's password is "pw".

@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // Package front tests the limit with etcd's client.

@@ -8,10 +8,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // emptyBytes is the size that an empty store reports, about that of etcd's

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // queueOrder caches the order of the keys below one name for the member's waiting calls. The store has no index by

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // The cached order agrees with a scan, whichever calls ask, and even if their views arrive out of order.

@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
-	"github.com/holdfast-db/holdfast/server/auth"
 )
 
 // leases makes leases with these ids.

@@ -9,11 +9,11 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
-	"github.com/holdfast-db/holdfast/server/auth"
 )
 
 // rule says who may call a method while auth is on.

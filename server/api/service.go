@@ -6,9 +6,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/server/internal/password"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // Service implements etcd's RPCs on a Backend. Its methods take and return protobuf messages and gRPC status errors.

@@ -9,7 +9,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 )
 
 func (t *tester) usageOf(ctx context.Context, q diagnosis.UsageRequest, keys ...string) (usage *diagnosis.Usage, err error) {

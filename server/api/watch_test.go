@@ -20,8 +20,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/test/fuzz"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
 )
 
 // fakeWatch is a client's end of a watch stream. It decodes responses from the

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/holdfast-db/holdfast/server"
-	"github.com/holdfast-db/holdfast/server/tracing"
+	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

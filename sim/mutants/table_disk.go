@@ -3,16 +3,16 @@ package main
 // diskMutants are mistakes about disks that are full or hang.
 var diskMutants = []mutant{
 	{id: "83a", name: "a leader keeps leadership regardless of its disk", edits: []edit{
-		{"server/replica/hand_over.go", "	why := h.reason(c)\n", "	why := HandOverNone\n"},
+		{"member/replica/hand_over.go", "	why := h.reason(c)\n", "	why := HandOverNone\n"},
 	}},
 	{id: "83b", name: "a leader whose disk hangs keeps leadership", edits: []edit{
-		{"server/replica/hand_over.go", "	case h.late != 0 && ", "	case false && "},
+		{"member/replica/hand_over.go", "	case h.late != 0 && ", "	case false && "},
 	}, faults: "hung-sync"},
-	{id: "83c", name: "a leader with a full disk transfers leadership before it knows which member has space", tests: "./server/replica", run: "TestNoQuorumWithRoom", edits: []edit{
+	{id: "83c", name: "a leader with a full disk transfers leadership before it knows which member has space", tests: "./member/replica", run: "TestNoQuorumWithRoom", edits: []edit{
 		{"raft/disk_space.go", "func (p *progress) replied() bool { return p.ackedRound > 0 }", "func (p *progress) replied() bool { return true }"},
 	}},
-	{id: "83d", name: "a vote waits behind entries that don't fit on the disk", tests: "./server/replica", run: "TestFullFollowerVotes", edits: []edit{
-		{"server/replica/full_disk_vote.go", "	if !c.log.stuck {\n", "	if true {\n"},
+	{id: "83d", name: "a vote waits behind entries that don't fit on the disk", tests: "./member/replica", run: "TestFullFollowerVotes", edits: []edit{
+		{"member/replica/full_disk_vote.go", "	if !c.log.stuck {\n", "	if true {\n"},
 	}},
 	{id: "83e", name: "a write that waited for space overwrites the vote kept in the superblock", tests: "./wal", run: "TestPromiseOnAFullDisk", edits: []edit{
 		{"wal/job.go", "	l.super = s\n", "	l.super, l.promised = s, raft.HardState{}\n"},
@@ -26,13 +26,13 @@ var diskMutants = []mutant{
 	{id: "83h", name: "a vote that arrives after the candidate's timeout is dropped", tests: "./raft", run: "TestSlowDisksElect", edits: []edit{
 		{"raft/slow_disk.go", "	if b == nil {\n", "	if true {\n"},
 	}},
-	{id: "83i", name: "a leader transfers leadership to a member whose disk is equally slow", tests: "./server/replica", run: "TestEquallySlowDisksKeepTheLeader", edits: []edit{
-		{"server/replica/hand_over.go", "+slowerBy*h.pace.ticks(c.now)", ""},
+	{id: "83i", name: "a leader transfers leadership to a member whose disk is equally slow", tests: "./member/replica", run: "TestEquallySlowDisksKeepTheLeader", edits: []edit{
+		{"member/replica/hand_over.go", "+slowerBy*h.pace.ticks(c.now)", ""},
 	}},
-	{id: "83j", name: "entries that aren't applied stay in memory", tests: "./server/replica", run: "TestEntriesInMemoryAreBounded", edits: []edit{
+	{id: "83j", name: "entries that aren't applied stay in memory", tests: "./member/replica", run: "TestEntriesInMemoryAreBounded", edits: []edit{
 		{"raft/memory.go", "shrink(min(n.log.commit, n.writer.persisted),", "shrink(0,"},
 	}},
-	{id: "83k", name: "a burst of commands enters the log all at once", tests: "./server/replica", run: "TestBurstWaitsForRoom", edits: []edit{
-		{"server/replica/writes.go", "w.fitting(room)", "len(w.own), len(w.foreign)"},
+	{id: "83k", name: "a burst of commands enters the log all at once", tests: "./member/replica", run: "TestBurstWaitsForRoom", edits: []edit{
+		{"member/replica/writes.go", "w.fitting(room)", "len(w.own), len(w.foreign)"},
 	}},
 }

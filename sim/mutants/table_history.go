@@ -13,6 +13,6 @@ var historyMutants = []mutant{
 		{"raft/peer_reports.go", "return term < w.highestCommit.Term", "return false"},
 	}, tests: "./sim", run: "TestForkVerdicts"},
 	{id: "123", name: "a rejoin deletes the old WAL", edits: []edit{
-		{"internal/member/recovery/set_aside.go", "err = fs.Rename(path.Join(from, name), path.Join(to, name))", "err = fs.Remove(path.Join(from, name))"},
+		{"member/recovery/set_aside.go", "err = fs.Rename(path.Join(from, name), path.Join(to, name))", "err = fs.Remove(path.Join(from, name))"},
 	}},
 }

@@ -6,12 +6,12 @@ var idleMutants = []mutant{
 		{"raft/idle.go", "	return next - 1\n", "	return next\n"},
 	}},
 	{id: "160b", name: "a leader sleeps through the expiry of a lease", edits: []edit{
-		{"server/internal/expiry/lessor.go", "l.deadlines.queue.Min(); ok {", "l.deadlines.queue.Min(); ok && false {"},
+		{"member/internal/expiry/lessor.go", "l.deadlines.queue.Min(); ok {", "l.deadlines.queue.Min(); ok && false {"},
 	}},
 	{id: "160c", name: "the ticks through which an actor slept count as a stall", tests: "./server/internal/driver", run: "TestIdleActorsSleepThroughTicks", edits: []edit{
 		{"server/internal/driver/clock.go", "passed > 1 && c.sleeping();", "false;"},
 	}},
 	{id: "160d", name: "a compaction or a range delete counts as a short event", edits: []edit{
-		{"server/replica/inline_events.go", " || !state.Short(e.Data) {", " && !state.Short(e.Data) {"},
+		{"member/replica/inline_events.go", " || !state.Short(e.Data) {", " && !state.Short(e.Data) {"},
 	}},
 }

@@ -13,14 +13,14 @@ var lateMutants = []mutant{
 		{"raft/dispatch.go", "	if m.Term < n.term {\n", "	if m.Term < n.term && m.Type != RequestVoteReply {\n"},
 	}},
 	{id: "78d", name: "a lease expiry decided in an earlier leadership counts", edits: []edit{
-		{"server/replica/core_apply.go", "c.node.Role() == raft.Leader && c.node.Term() == ev.Term {", "c.node.Role() == raft.Leader {"},
+		{"member/replica/core_apply.go", "c.node.Role() == raft.Leader && c.node.Term() == ev.Term {", "c.node.Role() == raft.Leader {"},
 	}, faults: "away-and-back"},
 	{id: "78e", name: "a leader keeps the lease deadlines of its earlier leadership", edits: []edit{
-		{"server/replica/apply_actor.go", "		a.leadTerm = ev.Term\n		a.lessor.Follow()\n", "		a.leadTerm = ev.Term\n		a.lessor.Continue(ev.Term)\n"},
-		{"server/internal/expiry/lessor.go", "// Term returns", "func (l *Lessor) Continue(term raft.Term) {\n	if l.term != 0 && term != 0 {\n		l.term = term\n	}\n}\n\n// Term returns"},
+		{"member/replica/apply_actor.go", "		a.leadTerm = ev.Term\n		a.lessor.Follow()\n", "		a.leadTerm = ev.Term\n		a.lessor.Continue(ev.Term)\n"},
+		{"member/internal/expiry/lessor.go", "// Term returns", "func (l *Lessor) Continue(term raft.Term) {\n	if l.term != 0 && term != 0 {\n		l.term = term\n	}\n}\n\n// Term returns"},
 	}},
 	{id: "78f", name: "progress is reported for applied revisions whose events are still unsent", edits: []edit{
-		{"server/replica/apply_watch.go", "	case WatchProgressEvent:\n		a.hub.Publish(a.emit)\n", "	case WatchProgressEvent:\n"},
+		{"member/replica/apply_watch.go", "	case WatchProgressEvent:\n		a.hub.Publish(a.emit)\n", "	case WatchProgressEvent:\n"},
 		{"mvcc/hub.go", "	return []WatchResponse{{ID: NoWatchID, Revision: h.published}}", "	return []WatchResponse{{ID: NoWatchID, Revision: h.store.rev}}"},
 	}},
 	{id: "79a", name: "a candidate counts votes granted to another member", edits: []edit{
@@ -34,15 +34,15 @@ var lateMutants = []mutant{
 // creditMutants hand an actor, or a watcher that stands still, more than it has room for.
 var creditMutants = []mutant{
 	{id: "79c", name: "entries are sent to the state machine without backpressure", edits: []edit{
-		{"server/replica/core_apply.go", "	c.applyCredit -= bytes\n", ""},
+		{"member/replica/core_apply.go", "	c.applyCredit -= bytes\n", ""},
 	}},
 	{id: "79d", name: "events are sent to a watcher without backpressure", edits: []edit{
 		{"mvcc/deliver.go", "		if !w.inFragment && !h.charge(w, firstCost(parts[i:])) {\n", "		if !w.inFragment && !h.charge(w, firstCost(parts[i:])) && false {\n"},
 	}},
 	{id: "79e", name: "peer marks are queued repeatedly for a stalled log actor", edits: []edit{
-		{"server/replica/lost_state.go", "	if c.marks.inFlight || urgentChanges", "	if urgentChanges"},
+		{"member/replica/lost_state.go", "	if c.marks.inFlight || urgentChanges", "	if urgentChanges"},
 	}},
 	{id: "79f", name: "reads that wait for a stalled state machine are not bounded", edits: []edit{
-		{"server/replica/reads.go", " + int(c.reads.passedOn-c.reads.answered)", ""},
-	}, tests: "./server/replica", run: "TestStalledStateMachine"},
+		{"member/replica/reads.go", " + int(c.reads.passedOn-c.reads.answered)", ""},
+	}, tests: "./member/replica", run: "TestStalledStateMachine"},
 }

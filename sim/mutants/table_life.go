@@ -23,13 +23,13 @@ var lifeMutants = []mutant{
 // checkpointMutants are about what is written down of a lease's remaining time.
 var checkpointMutants = []mutant{
 	{id: "75a", name: "a keep-alive completes without resetting the lease's checkpoint", edits: []edit{
-		{"server/internal/expiry/renewals.go", "lease.Remaining > 0 || l.deadlines.checkpointed(lease.ID)", "false"},
+		{"member/internal/expiry/renewals.go", "lease.Remaining > 0 || l.deadlines.checkpointed(lease.ID)", "false"},
 	}},
 	{id: "75b", name: "a checkpoint counts although the lease was renewed while it was in flight", edits: []edit{
-		{"server/state/lease.go", " || c.Remaining > 0 && lease.Since > q.AsOf", ""},
-	}, tests: "./server/state", run: "TestLeaseCheckpoint"},
+		{"member/state/lease.go", " || c.Remaining > 0 && lease.Since > q.AsOf", ""},
+	}, tests: "./member/state", run: "TestLeaseCheckpoint"},
 	{id: "75c", name: "a renewal ignores a checkpoint in flight", edits: []edit{
-		{"server/internal/expiry/renewals.go", " || l.deadlines.checkpointed(lease.ID)", ""},
+		{"member/internal/expiry/renewals.go", " || l.deadlines.checkpointed(lease.ID)", ""},
 	}},
 }
 
@@ -39,21 +39,21 @@ var addressMutants = []mutant{
 		{"transport/route.go", "	all := append(r.Proven(), r.Told...)\n", "	all := slices.Clone(r.Listed)\n"},
 	}, faults: "members,kill"},
 	{id: "77b", name: "a member continues after it is told of its removal", edits: []edit{
-		{"server/replica/removal.go", "	out.Removed = true\n", ""},
+		{"member/replica/removal.go", "	out.Removed = true\n", ""},
 	}, faults: "members,isolate-leader,kill,power"},
 	{id: "77c", name: "a single refusal makes a member exit as removed", edits: []edit{
-		{"server/replica/removal.go", "len(config.Members) > 0 && !config.Quorum(rest)", "config.Quorum(rest) || true"},
-	}, tests: "./server/replica", run: "TestRemovalNeedsMoreThanOneVoice"},
+		{"member/replica/removal.go", "len(config.Members) > 0 && !config.Quorum(rest)", "config.Quorum(rest) || true"},
+	}, tests: "./member/replica", run: "TestRemovalNeedsMoreThanOneVoice"},
 }
 
 // secretMutants show keys to users without the permission to read them.
 var secretMutants = []mutant{
 	{id: "69c", name: "a watch continues after its permission is revoked", edits: []edit{
-		{"server/replica/watch_sessions.go", "	if err := a.state.Auth().CheckSession(a.sessions.byStream[stream], key, end); err != nil {\n		return err.Error()\n	}\n", ""},
+		{"member/replica/watch_sessions.go", "	if err := a.state.Auth().CheckSession(a.sessions.byStream[stream], key, end); err != nil {\n		return err.Error()\n	}\n", ""},
 	}},
 	{id: "69d", name: "permissions are checked by user name, ignoring the request's auth revision", edits: []edit{
-		{"server/auth/view.go", "	if c.Revision < v.revision {\n		return ErrOldRevision\n	}\n", ""},
+		{"member/auth/view.go", "	if c.Revision < v.revision {\n		return ErrOldRevision\n	}\n", ""},
 	}},
 	{id: "69e", name: "a put may attach a key to a lease that holds keys the user can't write", edits: []edit{
-		{"server/state/permit.go", "		if err := p.lease(auth.Write, b.Lease); err != nil {\n			return err\n		}\n", ""},
+		{"member/state/permit.go", "		if err := p.lease(auth.Write, b.Lease); err != nil {\n			return err\n		}\n", ""},
 	}}}

@@ -11,10 +11,10 @@ var otherMutants = []mutant{
 		{"server/api/queue_contender.go", "if read.Count == 0 ||", "if read.Count <= 1 ||"},
 	}, tests: "./server/api", run: "TestLockQueue"},
 	{id: "69a", name: "the operations inside an inner transaction are not checked for permission", edits: []edit{
-		{"server/state/permit.go", "		return p.txn(op.Txn)\n", "		return nil\n"},
+		{"member/state/permit.go", "		return p.txn(op.Txn)\n", "		return nil\n"},
 	}},
 	{id: "69b", name: "a put returns the previous value without read permission", edits: []edit{
-		{"server/state/permit.go", "	if b.PrevKV {\n		return p.keys(auth.Read, b.Key, nil)\n	}\n	return nil\n}\n\nfunc (p permitter) delete", "	return nil\n}\n\nfunc (p permitter) delete"},
+		{"member/state/permit.go", "	if b.PrevKV {\n		return p.keys(auth.Read, b.Key, nil)\n	}\n	return nil\n}\n\nfunc (p permitter) delete", "	return nil\n}\n\nfunc (p permitter) delete"},
 	}},
 	{id: "71", name: "snapshots and heartbeats share one queue", edits: []edit{
 		{"transport/tcp/link.go", "	stats  linkStats\n", "	stats  linkStats\n	turn   sync.Mutex\n"},
@@ -22,6 +22,6 @@ var otherMutants = []mutant{
 		{"transport/tcp/snapshot_send.go", "	result := make(chan error, 1)\n	go func() {\n		err := x.readResult(s)", "	x.t.mu.RLock()\n	l := x.t.links[x.to]\n	x.t.mu.RUnlock()\n	if l != nil {\n		l.turn.Lock()\n		defer l.turn.Unlock()\n	}\n	result := make(chan error, 1)\n	go func() {\n		err := x.readResult(s)"},
 	}, tests: "./transport/tcp", run: "TestHeartbeatsPassSnapshot"},
 	{id: "76", name: "a member drops a timed-out request without responding", edits: []edit{
-		{"server/replica/writes.go", "		if !r.resent() {\n			r.Done(Reply{Err: c.timeout(r)})\n		}\n", ""},
+		{"member/replica/writes.go", "		if !r.resent() {\n			r.Done(Reply{Err: c.timeout(r)})\n		}\n", ""},
 	}},
 }

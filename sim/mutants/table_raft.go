@@ -61,7 +61,7 @@ var raftMutants = []mutant{
 		{"raft/persist.go", "return m.Type == AppendEntriesReply && !m.Reject && m.Match >= from }", "return false && m.Match >= from }"},
 	}, harmless: "An entry is truncated only in a later term than it was acknowledged in, and a term change withdraws all unsent messages. A snapshot that replaces the log lies beyond everything acknowledged in its term."},
 	{id: "10c", name: "the driver sends messages before the write that they depend on", edits: []edit{
-		{"server/replica/core_log.go", "	c.log.after = p.After\n", "	c.send(p.After, out)\n	c.log.after = nil\n"},
+		{"member/replica/core_log.go", "	c.log.after = p.After\n", "	c.send(p.After, out)\n	c.log.after = nil\n"},
 	}},
 	{id: "11", name: "an append truncates although its entries match", edits: []edit{
 		{"raft/append.go", "k := n.log.firstConflict(es)", "k := 0"},
@@ -108,7 +108,7 @@ var raftMutants = []mutant{
 		{"raft/node.go", "n.electionTimeout = n.cfg.ElectionTicks + n.cfg.Rand.IntN(n.cfg.ElectionTicks)", "n.electionTimeout = n.cfg.ElectionTicks"},
 	}},
 	{id: "20", name: "a durable commit index runs ahead of the durable entries", edits: []edit{
-		{"server/replica/log_actor.go", "part.HardState.Commit = min(part.HardState.Commit, last)", "part.HardState.Commit = max(part.HardState.Commit, last-last)"},
+		{"member/replica/log_actor.go", "part.HardState.Commit = min(part.HardState.Commit, last)", "part.HardState.Commit = max(part.HardState.Commit, last-last)"},
 		{"wal/log.go", "	h.hard.Commit = min(h.hard.Commit, h.last.Index)\n	blocks", "	blocks"},
 	}},
 }
@@ -133,13 +133,13 @@ var readMutants = []mutant{
 		{"raft/read.go", "return p != nil && p.ackedRound >= n.leaderState.reads.current.number", "return p != nil && p.ackedRound > 0"},
 	}},
 	{id: "24b", name: "the response to an older ReadIndex request counts for a newer request", edits: []edit{
-		{"server/replica/reads.go", "len(q.rounds) > 0 && q.rounds[0].seq <= ready.ID.Seq {", "len(q.rounds) > 0 {"},
+		{"member/replica/reads.go", "len(q.rounds) > 0 && q.rounds[0].seq <= ready.ID.Seq {", "len(q.rounds) > 0 {"},
 	}},
 	{id: "24c", name: "reads join a quorum round that is already in flight", edits: []edit{
-		{"server/replica/reads.go", "	retry := len(q.rounds) > 0 &&", "	if len(q.rounds) > 0 && c.role == raft.Leader {\n		newest := &q.rounds[len(q.rounds)-1]\n		q.inFlight += len(q.waiting)\n		newest.requests, q.waiting = append(newest.requests, q.waiting...), nil\n	}\n	retry := len(q.rounds) > 0 &&"},
+		{"member/replica/reads.go", "	retry := len(q.rounds) > 0 &&", "	if len(q.rounds) > 0 && c.role == raft.Leader {\n		newest := &q.rounds[len(q.rounds)-1]\n		q.inFlight += len(q.waiting)\n		newest.requests, q.waiting = append(newest.requests, q.waiting...), nil\n	}\n	retry := len(q.rounds) > 0 &&"},
 	}, faults: "paused-leader"},
 	{id: "24d", name: "a read is served before its index is applied", edits: []edit{
-		{"server/replica/apply_actor.go", "uint64(a.ready[n].Index) <= a.state.AppliedIndex() {", "uint64(a.ready[n].Index) <= a.state.AppliedIndex()+1 {"},
+		{"member/replica/apply_actor.go", "uint64(a.ready[n].Index) <= a.state.AppliedIndex() {", "uint64(a.ready[n].Index) <= a.state.AppliedIndex()+1 {"},
 	}},
 	{id: "24e", name: "the acknowledgements of a read round also confirm the rounds pipelined after it", tests: "./sim", run: "TestScenarios/pipelined-read-rounds", edits: []edit{
 		{"raft/read_pipeline.go", "		r.advance()\n", "		confirmed := r.slow\n		if r.advance(); confirmed && r.current.number != 0 {\n			r.current.number = 1\n		}\n"},
@@ -151,13 +151,13 @@ var readMutants = []mutant{
 		{"raft/read_pipeline.go", "index: n.log.commit", "index: l.reads.current.index"},
 	}},
 	{id: "24h", name: "over slow links, a member's pipelined ReadIndex requests share the first response", tests: "./sim", run: "TestScenarios/pipelined-read-index", edits: []edit{
-		{"server/replica/reads.go", "	q.start = c.now\n", "	q.start = c.now\n	if len(q.rounds) > 0 && !retry {\n		id.Seq = q.rounds[0].seq\n	}\n"},
+		{"member/replica/reads.go", "	q.start = c.now\n", "	q.start = c.now\n	if len(q.rounds) > 0 && !retry {\n		id.Seq = q.rounds[0].seq\n	}\n"},
 	}},
 	{id: "24i", name: "the leader's read rounds in flight are not bounded", tests: "./raft", run: "TestReadRoundsAreBounded", edits: []edit{
 		{"raft/read_pipeline.go", " || 1+len(r.pipelined) >= readRoundsMax", ""},
 	}},
-	{id: "24j", name: "a member's ReadIndex requests in flight are not bounded", tests: "./server/replica", run: "TestReadRoundsAreBounded", edits: []edit{
-		{"server/replica/reads.go", " && len(q.rounds) < readRoundsMax", ""},
+	{id: "24j", name: "a member's ReadIndex requests in flight are not bounded", tests: "./member/replica", run: "TestReadRoundsAreBounded", edits: []edit{
+		{"member/replica/reads.go", " && len(q.rounds) < readRoundsMax", ""},
 	}},
 }
 
@@ -194,7 +194,7 @@ var memberMutants = []mutant{
 		{"raft/membership.go", "if p == nil || p.match < n.writer.persisted-n.writer.persisted/10 {", "if p == nil {"},
 	}},
 	{id: "34a", name: "a snapshot carries the configuration that the member started with", edits: []edit{
-		{"server/replica/apply_actor.go", "	a.config = raft.ConfigAt{At: e.ID(), Config: config}\n", ""},
+		{"member/replica/apply_actor.go", "	a.config = raft.ConfigAt{At: e.ID(), Config: config}\n", ""},
 	}},
 	{id: "34b", name: "an installed snapshot's configuration is ignored", edits: []edit{
 		{"raft/snapshot.go", "	n.configs.stack = []ConfigAt{meta.Config}\n", ""},

@@ -35,19 +35,19 @@ var shortcutMutants = []mutant{
 // The simulator doesn't run that code.
 var requestMutants = []mutant{
 	{id: "102a", name: "a direct read-only Txn is served without a quorum", tests: "./server/api", run: "TestReadsNeedQuorum", edits: []edit{
-		{"server/api/direct.go", "look(!reads.serializable)", "look(false)"},
+		{"server/api/fast_path.go", "look(!reads.serializable)", "look(false)"},
 	}},
 	{id: "102b", name: "a read-only Txn is served without a quorum", tests: "./server/api", run: "TestReadsNeedQuorum", edits: []edit{
 		{"server/api/kv.go", "s.viewAt(ctx, reads.serializable,", "s.viewAt(ctx, true,"},
 	}},
 	{id: "102c", name: "a direct Range is served without a quorum", tests: "./server/api", run: "TestReadsNeedQuorum", edits: []edit{
-		{"server/api/direct.go", "look(!r.Serializable)", "look(false)"},
+		{"server/api/fast_path.go", "look(!r.Serializable)", "look(false)"},
 	}},
 	{id: "102d", name: "the last read of a Txn decides whether all are serializable", tests: "./server/api", run: "TestReadsNeedQuorum", edits: []edit{
 		{"server/api/kv.go", "reads.serializable && read.Serializable", "read.Serializable"},
 	}},
 	{id: "102e", name: "a member serves direct linearizable reads from its own state", tests: e2ePackage, run: "TestDeposedLeaderServesNoStaleRead", edits: []edit{
-		{"server/internal/driver/direct.go", "	if linearizable {\n", "	if false {\n"},
+		{"server/internal/driver/submit.go", "	if linearizable {\n", "	if false {\n"},
 	}},
 	{id: "102f", name: "a member serves other linearizable reads from its own state", tests: e2ePackage, run: "TestDeposedLeaderServesNoStaleRead", edits: []edit{
 		{"server/internal/driver/services.go", "	if linearizable {\n", "	if false {\n"},
@@ -56,16 +56,16 @@ var requestMutants = []mutant{
 		{"raft/read.go", "if f.number == 0 || !n.config().quorum(n.confirmedRound) {", "if f.number == 0 {"},
 	}},
 	{id: "103a", name: "a direct Range is not checked for permission", tests: "./server/api", run: "TestDirectRequestsNeedPermission", edits: []edit{
-		{"server/api/direct.go", "return v.PermitRange(c, r.Key, r.RangeEnd)", "return nil"},
+		{"server/api/fast_path.go", "return v.PermitRange(c, r.Key, r.RangeEnd)", "return nil"},
 	}},
 	{id: "103b", name: "a direct count is checked for permission on its first key only", tests: "./server/api", run: "TestDirectRequestsNeedPermission", edits: []edit{
-		{"server/api/direct.go", "v.PermitRange(c, r.Key, r.RangeEnd)", "v.PermitRange(c, r.Key, nil)"},
+		{"server/api/fast_path.go", "v.PermitRange(c, r.Key, r.RangeEnd)", "v.PermitRange(c, r.Key, nil)"},
 	}},
 	{id: "103c", name: "a direct read-only Txn is not checked for permission", tests: "./server/api", run: "TestDirectRequestsNeedPermission", edits: []edit{
-		{"server/api/direct.go", "return v.Permit(c, txn)", "return nil"},
+		{"server/api/fast_path.go", "return v.Permit(c, txn)", "return nil"},
 	}},
 	{id: "103d", name: "a direct write ignores the quota", tests: "./server/api", run: "TestDirectWritesRespectQuota", edits: []edit{
-		{"server/api/direct.go", "s.overQuota(head.Bytes+cost)", "false"},
+		{"server/api/fast_path.go", "s.overQuota(head.Bytes+cost)", "false"},
 	}},
 	{id: "104a", name: "a direct keep-alive is not checked for permission", tests: "./server/api", run: "TestDirectRequestsNeedPermission", edits: []edit{
 		{"server/api/keepalive.go", "s.direct != nil && !s.backend.Auth().Enabled()", "s.direct != nil"},
@@ -80,6 +80,6 @@ var requestMutants = []mutant{
 		{"transport/tcp/handshake.go", "t.checkHello(ours, peer); refusal != nil", "t.checkHello(ours, peer); false"},
 	}},
 	{id: "105b", name: "responses return on the connection of a release that doesn't read them", tests: "./transport/tcp", run: "TestAnswersToFirstRelease", edits: []edit{
-		{"internal/member/peering/path.go", "!c.Duplex && c.Peer.TakesAnswers", "!c.Duplex"},
+		{"transport/peering/path.go", "!c.Duplex && c.Peer.TakesAnswers", "!c.Duplex"},
 	}},
 }

@@ -6,7 +6,7 @@ const sequenceTests = "./sim/operator"
 var (
 	noFloor        = edit{"raft/peer_reports.go", "		w.highestCommit = r.Commit\n", ""}
 	noLeaderMarks  = edit{"raft/rollback.go", ", m.Type == AppendEntries, m.Type == Heartbeat:", ":"}
-	noRelation     = edit{"internal/member/recovery/history.go", "commonPast(own, peer), diverged(own, peer)", "true, false"}
+	noRelation     = edit{"member/recovery/history.go", "commonPast(own, peer), diverged(own, peer)", "true, false"}
 	noConflictHalt = edit{"raft/dispatch.go", "if n.haltOnConflict(m) {", "if false {"}
 	noLineageCheck = edit{"raft/dispatch.go", "if n.otherLineage(m) {", "if false {"}
 )
@@ -16,7 +16,7 @@ var sequenceMutants = []mutant{
 	{id: "140a", name: "a disk of another lineage is treated as an older copy", edits: []edit{noRelation},
 		tests: sequenceTests, run: "TestNamed/^twin$"},
 	{id: "140b", name: "a disk of another lineage is treated as an older copy and deleted", edits: []edit{noRelation,
-		{"internal/member/recovery/set_aside.go", "return moveData(s.fs, dir, to) }", "return errors.Join(moveData(s.fs, dir, to), removeAll(s.fs, to)) }"},
+		{"member/recovery/set_aside.go", "return moveData(s.fs, dir, to) }", "return errors.Join(moveData(s.fs, dir, to), removeAll(s.fs, to)) }"},
 	}, tests: sequenceTests, run: "TestNamed/^twin-unattended$"},
 	{id: "141a", name: "a reverted leader is elected although a reachable member knows of later commits", edits: []edit{noFloor, noLeaderMarks},
 		tests: sequenceTests, run: "TestNamed/^old-leader$"},
@@ -26,7 +26,7 @@ var sequenceMutants = []mutant{
 		{"raft/vote.go", "case n.peerReports.excluded():", "case false:"},
 	}, tests: sequenceTests, run: "TestNamed/^removed-voter$"},
 	{id: "141d", name: "a member takes part in elections although a peer has committed the replacement of its disk", edits: []edit{
-		{"internal/member/recovery/refusals.go", "(removed || replaced)", "(removed || false && replaced)"},
+		{"member/recovery/refusals.go", "(removed || replaced)", "(removed || false && replaced)"},
 	}, tests: sequenceTests, run: "TestNamed/^replaced-and-refused$"},
 	{id: "142a", name: "a member appends entries of a conflicting history", edits: []edit{noRelation, noConflictHalt},
 		tests: sequenceTests, run: "TestNamed/^old-leader-long$"},
@@ -36,10 +36,10 @@ var sequenceMutants = []mutant{
 		{"raft/election.go", "n.appendOwn(EntryNoop, n.termStamp())", "n.appendOwn(EntryNoop, nil)"},
 	}, tests: sequenceTests, run: "TestNamed/^old-leader-same-term$"},
 	{id: "142d", name: "a conflict raises no alarm", edits: []edit{
-		{"internal/member/recovery/monitor.go", "&state.AlarmRequest{Activate: true,", "&state.AlarmRequest{Activate: false,"},
+		{"member/recovery/monitor.go", "&state.AlarmRequest{Activate: true,", "&state.AlarmRequest{Activate: false,"},
 	}, tests: sequenceTests, run: "TestNamed/^old-leader-long$"},
 	{id: "142e", name: "state hashes of a conflicting history outvote a member", edits: []edit{
-		{"internal/member/recovery/check_peer.go", "return slices.ContainsFunc(m.accepted, proven)", "return true || slices.ContainsFunc(m.accepted, proven)"},
+		{"member/recovery/check_peer.go", "return slices.ContainsFunc(m.accepted, proven)", "return true || slices.ContainsFunc(m.accepted, proven)"},
 	}, tests: sequenceTests, run: "TestNamed/^old-leader-same-term$"},
 	{id: "143", name: "a member that was away refuses its vote to a member that has rejoined", edits: []edit{
 		{"raft/dispatch.go", " && !n.mayBeRebound(m):", ":"},
@@ -47,13 +47,13 @@ var sequenceMutants = []mutant{
 	{id: "144", name: "the last holder of writes follows a cluster that a wiped, late-starting initial member has forked", edits: []edit{noRelation, noConflictHalt, noLineageCheck},
 		tests: sequenceTests, run: "TestNamed/^late-founder$"},
 	{id: "145", name: "an emptied initial member serves alongside the cluster that lists it", edits: []edit{
-		{"internal/member/recovery/monitor.go", "r != Same && s.soleVoter() || ", ""},
+		{"member/recovery/monitor.go", "r != Same && s.soleVoter() || ", ""},
 	}, tests: sequenceTests, run: "TestNamed/^founder-emptied$"},
 	{id: "146a", name: "a leftover --force-new-cluster forces again", edits: []edit{
-		{"internal/member/recovery/start.go", "set.Force && !s.leftoverForce", "set.Force"},
+		{"member/recovery/start.go", "set.Force && !s.leftoverForce", "set.Force"},
 	}, tests: sequenceTests, run: "TestNamed/^force-flag-left$"},
 	{id: "146b", name: "--force-new-cluster acts while the other members have a quorum", edits: []edit{
-		{"internal/member/recovery/force.go", "len(urls) > 0 {", "len(urls) < 0 {"},
+		{"member/recovery/force.go", "len(urls) > 0 {", "len(urls) < 0 {"},
 	}, tests: sequenceTests, run: "TestNamed/^force-refused$"},
 	{id: "146c", name: "a forced member keeps its links with the cluster that it has left", edits: []edit{noRelation, noConflictHalt, noLineageCheck},
 		tests: sequenceTests, run: "TestNamed/^forced-member-diverges$"},
@@ -61,20 +61,20 @@ var sequenceMutants = []mutant{
 		{"raft/lineage.go", " && m.Voter && (m.OldVoter || !c.Joint())", ""},
 	}, tests: sequenceTests, run: "TestNamed/^rolling$"},
 	{id: "148a", name: "a damaged snapshot is replaced only with a quorum", edits: []edit{
-		{"server/replica/rebuild.go", " || errors.Is(err, errNoSnapshot) }", " || false && errors.Is(err, errNoSnapshot) }"},
+		{"member/replica/rebuild.go", " || errors.Is(err, errNoSnapshot) }", " || false && errors.Is(err, errNoSnapshot) }"},
 	}, tests: sequenceTests, run: "TestNamed/^snapshots$"},
 	{id: "148b", name: "a member waits forever for the repair of an entry that was never committed", edits: []edit{
-		{"internal/member/recovery/repair.go", "r.mend.Overrule(committed)", "r.mend.Overrule(nil)"},
+		{"member/recovery/repair.go", "r.mend.Overrule(committed)", "r.mend.Overrule(nil)"},
 	}, tests: sequenceTests, run: "TestNamed/^uncommitted$"},
 	{id: "149a", name: "a removed member of another history sets the vote floor", edits: []edit{
-		{"internal/member/recovery/check_peer.go", "listed && own.newcomer()", "listed"},
+		{"member/recovery/check_peer.go", "listed && own.newcomer()", "listed"},
 	}, tests: sequenceTests, run: "TestNamed/^removed-stranger$"},
 	{id: "149b", name: "empty disks bootstrap a cluster alongside a restored member", edits: []edit{
 		{"raft/election.go", ", n.peerReports.bootstrapHeld && n.log.last() == 0:", ":"},
 	}, tests: sequenceTests, run: "TestNamed/^restored-alone$"},
 	{id: "149c", name: "a sole voter ignores a quorum that lists it as a voter that has never served", edits: []edit{
-		{"internal/member/recovery/roster.go", "m.ID != id && !started(m)", "!started(m)"},
-	}, tests: "./internal/member/recovery", run: "TestQuorumStopsOnlyTheSoleVoterThatItLists"},
+		{"member/recovery/roster.go", "m.ID != id && !started(m)", "!started(m)"},
+	}, tests: "./member/recovery", run: "TestQuorumStopsOnlyTheSoleVoterThatItLists"},
 	{id: "149d", name: "the first leader of a new cluster continues although a peer has committed entries", edits: []edit{
 		{"raft/peer_reports.go", "if n.role == Leader && n.ConfigAt().Index == 0", "if false && n.ConfigAt().Index == 0"},
 	}, tests: sequenceTests, run: "TestNamed/^founding-overtaken$"},
@@ -85,11 +85,11 @@ var sequenceMutants = []mutant{
 		{"raft/peer_reports.go", "&& n.hasCurrentReports()", "&& false"},
 	}, tests: sequenceTests, run: "TestNamed/^reporter-wiped$"},
 	{id: "165", name: "a member on a reverted disk repeats its request IDs", edits: []edit{
-		{"server/replica/request_ids.go", "return nonce >> 9", "return 0"},
-		{"server/replica/request_ids.go", "return latest, later && ", "return latest, false && later && "},
+		{"member/replica/request_ids.go", "return nonce >> 9", "return 0"},
+		{"member/replica/request_ids.go", "return latest, later && ", "return latest, false && later && "},
 	}, tests: sequenceTests, run: "TestRandomReverts"},
 	{id: "166", name: "a snapshot of an abandoned history counts as a snapshot of the WAL's history", edits: []edit{
-		{"internal/member/fork/fork.go", "if l.contradicts(meta) || l.otherLineage(meta) || l.BaseHasOtherLineage(meta) || l.baseContradicts(dir, meta) {", "if false {"},
-		{"server/replica/abandoned_snapshots.go", "if len(c.unconfirmed) == 0 {", "if true {"},
+		{"member/internal/fork/fork.go", "if l.contradicts(meta) || l.otherLineage(meta) || l.BaseHasOtherLineage(meta) || l.baseContradicts(dir, meta) {", "if false {"},
+		{"member/replica/abandoned_snapshots.go", "if len(c.unconfirmed) == 0 {", "if true {"},
 	}, tests: sequenceTests, run: "TestRandomReverts"},
 }

@@ -55,29 +55,29 @@ var snapshotMutants = []mutant{
 		{"snapshot/receiver.go", "	if err := r.dir.fs.SyncDir(r.dir.options.Path); err != nil {\n		return raft.SnapshotMeta{}, fmt.Errorf(\"snapshot: sync directory: %w\", err)\n	}\n", ""},
 	}},
 	{id: "47a", name: "the log is compacted before it durably reaches the snapshot's last entry", edits: []edit{
-		{"server/internal/snapshotpolicy/compaction.go", " && m.Persisted >= p.ready.meta.Last.Index\n", "\n"},
+		{"member/internal/snapshotpolicy/compaction.go", " && m.Persisted >= p.ready.meta.Last.Index\n", "\n"},
 	}, faults: "disk-full,slow-disk"},
 	{id: "47b", name: "segments are recycled before the superblock records the new log start", tests: "./wal", run: "TestSegmentsOutliveSuper", edits: []edit{
 		{"wal/compact.go", "	l.stats.BytesSinceSnapshot = 0\n", "	for len(l.segments) > 1 && l.segments[0].seq < l.super.start {\n		l.retire(0, 1)\n	}\n	l.stats.BytesSinceSnapshot = 0\n"},
 	}},
 	{id: "48", name: "a snapshot claims one more entry than it holds", edits: []edit{
-		{"server/replica/apply_actor.go", "Index: raft.Index(a.state.AppliedIndex())},\n		Config", "Index: raft.Index(a.state.AppliedIndex() + 1)},\n		Config"},
+		{"member/replica/apply_actor.go", "Index: raft.Index(a.state.AppliedIndex())},\n		Config", "Index: raft.Index(a.state.AppliedIndex() + 1)},\n		Config"},
 	}},
 	{id: "49a", name: "a snapshot lacks the leases", edits: []edit{
-		{"server/state/export.go", "		e.takeLeases()\n	}\n", "		return nil, false\n	}\n"},
-		{"server/state/load.go", "	if got := s.Hash(); got != l.hash {", "	if false {\n		got := uint64(0)"},
-		{"server/replica/snapshot_files.go", "s.Hash() != file.StateHash() || ", ""},
+		{"member/state/export.go", "		e.takeLeases()\n	}\n", "		return nil, false\n	}\n"},
+		{"member/state/load.go", "	if got := s.Hash(); got != l.hash {", "	if false {\n		got := uint64(0)"},
+		{"member/replica/snapshot_files.go", "s.Hash() != file.StateHash() || ", ""},
 	}},
 	{id: "49b", name: "a snapshot lacks the members, and hashes are not compared", edits: []edit{
-		{"server/state/export.go", "	if e.at >= len(e.members) {\n		return e.removedMember(b)\n	}\n	m := &e.members[e.at]\n	b = binary", "	if e.at >= 1 || len(e.members) == 0 {\n		return nil, false\n	}\n	m := &e.members[e.at]\n	b = binary"},
-		{"server/state/load.go", "		return fmt.Errorf(\"%w: request window for an unknown member\", ErrBadSnapshot)", "		row = &memberRow{}"},
-		{"server/state/load.go", "	if got := s.Hash(); got != l.hash {", "	if false {\n		got := uint64(0)"},
-		{"server/replica/snapshot_files.go", "s.Hash() != file.StateHash() || ", ""},
+		{"member/state/export.go", "	if e.at >= len(e.members) {\n		return e.removedMember(b)\n	}\n	m := &e.members[e.at]\n	b = binary", "	if e.at >= 1 || len(e.members) == 0 {\n		return nil, false\n	}\n	m := &e.members[e.at]\n	b = binary"},
+		{"member/state/load.go", "		return fmt.Errorf(\"%w: request window for an unknown member\", ErrBadSnapshot)", "		row = &memberRow{}"},
+		{"member/state/load.go", "	if got := s.Hash(); got != l.hash {", "	if false {\n		got := uint64(0)"},
+		{"member/replica/snapshot_files.go", "s.Hash() != file.StateHash() || ", ""},
 	}},
 	{id: "49c", name: "a snapshot lacks the users and the roles, and hashes are not compared", edits: []edit{
-		{"server/state/export.go", "	e.roles, e.users = authRows(e.view.auth)\n", ""},
-		{"server/state/load.go", "	if got := s.Hash(); got != l.hash {", "	if false {\n		got := uint64(0)"},
-		{"server/replica/snapshot_files.go", "s.Hash() != file.StateHash() || ", ""},
+		{"member/state/export.go", "	e.roles, e.users = authRows(e.view.auth)\n", ""},
+		{"member/state/load.go", "	if got := s.Hash(); got != l.hash {", "	if false {\n		got := uint64(0)"},
+		{"member/replica/snapshot_files.go", "s.Hash() != file.StateHash() || ", ""},
 	}},
 	{id: "50", name: "entries are applied while a snapshot waits to be restored", edits: []edit{
 		{"raft/applier.go", "	return a.restore == nil && a.delivered < n.log.commit", "	return a.delivered < n.log.commit"},
@@ -86,32 +86,32 @@ var snapshotMutants = []mutant{
 		{"snapshot/receiver.go", "blockHash(c.hash, b[:blockHeaderBytes-hashBytes], b[blockHeaderBytes:n]) != h.hash {", "blockHash(c.hash, b[:blockHeaderBytes-hashBytes], b[blockHeaderBytes:n]) != h.hash && false {"},
 	}},
 	{id: "51b", name: "a snapshot that its sender can't read is offered repeatedly", tests: "./sim", run: "TestScenarios/rotten-snapshot", edits: []edit{
-		{"server/replica/snapshots.go", "	if ev.Unreadable && ", "	if false && "},
+		{"member/replica/snapshots.go", "	if ev.Unreadable && ", "	if false && "},
 	}},
 	{id: "51c", name: "damage found on a running member's disk is reported but not repaired", edits: []edit{
-		{"server/internal/snapshotpolicy/damage.go", "func (d *snapshotDamage) found() bool { return d.unreadable || d.to > 0 }", "func (d *snapshotDamage) found() bool { return d.unreadable }"},
+		{"member/internal/snapshotpolicy/damage.go", "func (d *snapshotDamage) found() bool { return d.unreadable || d.to > 0 }", "func (d *snapshotDamage) found() bool { return d.unreadable }"},
 	}},
-	{id: "51d", name: "a new snapshot is written, but the log still starts before the damage", tests: "./server/replica", run: "TestScrubHeals", edits: []edit{
-		{"server/internal/snapshotpolicy/compaction.go", "		first = max(first, p.damage.to+1)\n", ""},
+	{id: "51d", name: "a new snapshot is written, but the log still starts before the damage", tests: "./member/replica", run: "TestScrubHeals", edits: []edit{
+		{"member/internal/snapshotpolicy/compaction.go", "		first = max(first, p.damage.to+1)\n", ""},
 	}},
 	{id: "85a", name: "a member's own state hash counts as a majority", edits: []edit{
-		{"server/replica/state_hash.go", "majority := isAuthoritative(", "majority := true || isAuthoritative("},
+		{"member/replica/state_hash.go", "majority := isAuthoritative(", "majority := true || isAuthoritative("},
 	}, faults: "spoilt-state"},
 	{id: "85b", name: "a member whose state differs from the majority's continues", edits: []edit{
-		{"server/replica/diverged_state.go", "	if c.outvoted.at == 0 {\n", "	if false {\n"},
+		{"member/replica/diverged_state.go", "	if c.outvoted.at == 0 {\n", "	if false {\n"},
 	}, faults: "spoilt-state"},
 	{id: "85e", name: "any single member, not a majority, outvotes a differing state", edits: []edit{
-		{"server/replica/state_hash.go", "case majority && hash != mine.Hash:", "case hash != mine.Hash:"},
-		{"server/replica/state_hash.go", "append([]MemberHashes{own}, others...)", "append(slices.Clone(others), own)"},
+		{"member/replica/state_hash.go", "case majority && hash != mine.Hash:", "case hash != mine.Hash:"},
+		{"member/replica/state_hash.go", "append([]MemberHashes{own}, others...)", "append(slices.Clone(others), own)"},
 	}, faults: "spoilt-state"},
-	{id: "85c", name: "a state copied from another member counts as confirmation of that member's state", tests: "./server/replica", run: "TestCompareStates", edits: []edit{
-		{"server/replica/state_hash.go", "have(id, false)", "have(id, true)"},
+	{id: "85c", name: "a state copied from another member counts as confirmation of that member's state", tests: "./member/replica", run: "TestCompareStates", edits: []edit{
+		{"member/replica/state_hash.go", "have(id, false)", "have(id, true)"},
 	}},
-	{id: "85d", name: "an outvoted member with a damaged log repairs the log and serves its snapshots", tests: "./server/replica", run: "TestMemberWithWrongStateEnds", edits: []edit{
-		{"server/replica/open.go", "cmp.Or(checkOutvotedBefore(cfg), err)", "cmp.Or(err, checkOutvotedBefore(cfg))"},
+	{id: "85d", name: "an outvoted member with a damaged log repairs the log and serves its snapshots", tests: "./member/replica", run: "TestMemberWithWrongStateEnds", edits: []edit{
+		{"member/replica/open.go", "cmp.Or(checkOutvotedBefore(cfg), err)", "cmp.Or(err, checkOutvotedBefore(cfg))"},
 	}},
 	{id: "52", name: "a snapshot's state is one entry behind its index", edits: []edit{
-		{"server/state/export.go", "binary.AppendUvarint(append(b, exportVersion), e.view.applied)", "binary.AppendUvarint(append(b, exportVersion), e.view.applied-1)"},
-		{"server/replica/snapshot_files.go", " || s.AppliedIndex() != uint64(last.Index) {", " {"},
+		{"member/state/export.go", "binary.AppendUvarint(append(b, exportVersion), e.view.applied)", "binary.AppendUvarint(append(b, exportVersion), e.view.applied-1)"},
+		{"member/replica/snapshot_files.go", " || s.AppliedIndex() != uint64(last.Index) {", " {"},
 	}},
 }

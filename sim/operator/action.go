@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // arity is the number of machines that an action takes.

@@ -4,7 +4,7 @@ import (
 	"path"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // The actions in this file put back only a part of a disk's copy, so that files of different ages meet.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // intact reports whether a machine has the very disk that a history expects at its address.

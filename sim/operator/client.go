@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // Every write has a key of its own, by which the oracle finds the write in a log entry.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // queueMax bounds the events that a process handles without time passing.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // dials is a set of ordered pairs of machines: the first machine dials the second.

@@ -3,8 +3,8 @@ package operator
 import (
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // oracle records what physically happened.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/sim/internal/host"
 	"github.com/holdfast-db/holdfast/sim/internal/wire"
 )

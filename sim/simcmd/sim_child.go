@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 )
 
 // runChild runs a command line in a build of rebuild.SimulatorPackage, and returns that command's error. If the process

@@ -15,8 +15,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 )
 
 const initHelp = `Prepare a directory for your own implementation of a consensus protocol (docs/lab/protocols.md).

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim/operator"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 )
 
 // repeatEvery is the interval between the seeds of a campaign that run twice, to detect nondeterminism.

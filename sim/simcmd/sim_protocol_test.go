@@ -16,9 +16,9 @@ import (
 
 	"github.com/holdfast-db/holdfast"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/shortraft"
+	"github.com/holdfast-db/holdfast/sim/laboratory/protocols"
 )
 
 // expecter returns a function that runs a command line outside a checkout, and requires an exit code and a pattern

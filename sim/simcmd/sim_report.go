@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim/report"
 )
 

@@ -21,11 +21,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
-	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
+	"github.com/holdfast-db/holdfast/sim/laboratory/protocols"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 )
 
 const searchHelp = `Check a protocol's safety in every order of deliveries, losses, duplicates, timeouts,

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/simflag"
 )
 
 func newSimStories() *cobra.Command {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // dialListed moves a peer's connection to the peer's new address. While the connection c uses a URL that

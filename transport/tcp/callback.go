@@ -9,9 +9,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // Snapshots, HTTP requests and relayed traffic each need a separate connection. If only the peer can

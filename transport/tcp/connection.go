@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // connection carries frames between two processes, in both directions. It has one reading and one

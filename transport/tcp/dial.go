@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
-	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // These constants bound the immediate retries of a dial that the peer accepts and then drops. The

@@ -15,7 +15,7 @@
 // connection can probe the peer by redialing.
 //
 // If only one of the two connections works, it carries all frames. If neither works, the members connect
-// through a third member (relay.go). Package internal/member/peering makes these decisions. It also decides which
+// through a third member (relay.go). Package transport/peering makes these decisions. It also decides which
 // process is confirmed, that is, accepted as a member, because a second process may run on a copy of the
 // member's disk. This package carries out the decisions (table.go). All connections with one peer together are
 // called a link.

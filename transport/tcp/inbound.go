@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/socket"
-	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // inbounds tracks two kinds of accepted connections: a bounded number that are still in their handshake,

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // errFull is OnUnreachable's error when a queue overflows.

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // firewall decides who can dial whom.

@@ -5,7 +5,7 @@ import (
 	"net"
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
-	"github.com/holdfast-db/holdfast/internal/member/peering"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // protocol is the protocol of a connection, as detected from its first bytes.

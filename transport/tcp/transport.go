@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 	"github.com/holdfast-db/holdfast/transport/tcp/internal/earlyclose"
 )
 

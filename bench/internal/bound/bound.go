@@ -20,7 +20,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
-	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 	"github.com/holdfast-db/holdfast/internal/web/page"
 )

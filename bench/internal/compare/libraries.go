@@ -61,9 +61,9 @@ func (s *subject) library(ctx context.Context, what string, number int, slice ti
 
 var reportedRatio = regexp.MustCompile(`([0-9.e-]+) ratio`)
 
-// snapshotSize runs server/state's own benchmark, which reports the file's size relative to its keys and values.
+// snapshotSize runs member/state's own benchmark, which reports the file's size relative to its keys and values.
 func snapshotSize(ctx context.Context, s *subject) (sample, error) {
-	cmd := exec.CommandContext(ctx, "go", "test", "-run=^$", "-bench=^BenchmarkSnapshot$/^keys=1000000$/^write$", "-benchtime=1x", "./server/state")
+	cmd := exec.CommandContext(ctx, "go", "test", "-run=^$", "-bench=^BenchmarkSnapshot$/^keys=1000000$/^write$", "-benchtime=1x", "./member/state")
 	cmd.Dir = s.runner.root
 	out, err := cmd.CombinedOutput()
 	found := reportedRatio.FindSubmatch(out)

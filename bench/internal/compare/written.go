@@ -68,7 +68,7 @@ func churn(ctx context.Context, s *subject, c *local.Cluster) (sample, error) {
 }
 
 // trickle sends one put of 100 bytes per second. The warm-up covers the early snapshot that follows the fill. The next
-// snapshot is hours away, so the result lacks its share; BenchmarkLightLoad in server/replica includes that share.
+// snapshot is hours away, so the result lacks its share; BenchmarkLightLoad in member/replica includes that share.
 func trickle(ctx context.Context, s *subject, c *local.Cluster) (sample, error) {
 	small := c.Keys
 	small.ValueBytes = 100

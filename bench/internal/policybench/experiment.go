@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
-	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/member/batching"
 	"github.com/holdfast-db/holdfast/server/batch"
 )
 

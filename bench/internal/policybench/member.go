@@ -6,8 +6,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/internal/disk/testdisk"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // member drives a Replica with one goroutine per actor.

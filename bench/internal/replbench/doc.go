@@ -4,7 +4,7 @@
 //
 // Start with member.go. A member has two goroutines: the core steps raft and packs pending proposals into an entry, and
 // the log goroutine appends and syncs one write at a time. Entries that arrive meanwhile form the next write, as in
-// server/replica.
+// member/replica.
 //
 // The decisions to wait and to batch come from the server's policies (package batching). Only one setting has no
 // equivalent in a server: a leader that syncs before it replicates. Package policybench runs whole members instead, which

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/bench/internal/walbench"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

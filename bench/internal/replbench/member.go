@@ -9,9 +9,9 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/internal/base/lowload"
-	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/member/batching"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

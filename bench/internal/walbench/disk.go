@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/member/batching"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
-	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/member/batching"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )

@@ -22,9 +22,9 @@ var (
 	advisedWord = regexp.MustCompile(`\b(holdfast|etcdctl|etcdutl|systemctl|journalctl|git|python3|node)((?: -?[a-z][a-z-]*)+)| --\B|(?:^|[^\w-])--([a-z][a-z0-9-]*[a-z0-9])([-%]?)|\\\n|[;,.:] |["\x60()\n]`)
 	// messagesOf lists the commands that print a file's messages. Each must accept the flags named there.
 	messagesOf = map[string][]string{
-		"server/interchange/digest.go": {"import", "restore"},
-		"server/install.go":            {"import", "restore"},
-		"server/install_marker.go":     {"import"},
+		"server/offline/interchange/digest.go": {"import", "restore"},
+		"server/install.go":                    {"import", "restore"},
+		"server/install_marker.go":             {"import"},
 	}
 	// txnSyntax lists the files that also name the flags of a request in the input of txn.
 	txnSyntax = []string{"ctl/internal/etcdctl/txn_request.go", "ctl/internal/keys/txn.go"}
@@ -37,8 +37,8 @@ func TestAdvisedFlagsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sources = append(sources, "cmd", "ctl", "course", "sim/simcmd", "sim/torturecmd", "linearizability/historycmd",
-		"internal/laboratory", "internal/cli", "internal/base/pki", "server", "wal", "snapshot", "transport")
+	sources = append(sources, "cmd", "ctl", "course", "sim/simcmd", "torture", "linearizability/historycmd",
+		"sim/laboratory", "internal/cli", "internal/base/pki", "server", "member", "wal", "snapshot", "transport")
 	for file, texts := range stringLiterals(t, sources...) {
 		for _, text := range texts {
 			if strings.HasPrefix(text, `{"build":`) || strings.HasPrefix(text, "NODE_OPTIONS=") { // the flags of a lab's compiler or runtime

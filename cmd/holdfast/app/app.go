@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/cmdline"
 	"github.com/holdfast-db/holdfast/linearizability/historycmd"
 	"github.com/holdfast-db/holdfast/sim/simcmd"
-	"github.com/holdfast-db/holdfast/sim/torturecmd"
+	"github.com/holdfast-db/holdfast/torture"
 )
 
 // Main runs the holdfast command in os.Args. If the command fails, Main prints the error and exits
@@ -28,7 +28,7 @@ func newRoot() *cobra.Command {
 	return ctl.NewCommand(slices.Concat(
 		cmdline.Group(simulation, simcmd.NewCommand(sources)),
 		cmdline.Group(simulation, course.Commands(sources)...),
-		cmdline.Group(simulation, torturecmd.NewCommand(), historycmd.NewCommand()),
+		cmdline.Group(simulation, torture.NewCommand(), historycmd.NewCommand()),
 		cmdline.Group("Benchmarks", bench.NewCommand()),
 	)...)
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // bugs builds the simulator with mutants of sim/mutants, each once, and runs the builds.

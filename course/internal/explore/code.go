@@ -10,7 +10,7 @@ import (
 )
 
 // sourceFile matches the files that an explanation may cite.
-var sourceFile = lazy.Regexp(`^(raft|wal|mvcc|snapshot|server/replica)/[a-z0-9_]+\.go$`)
+var sourceFile = lazy.Regexp(`^(raft|wal|mvcc|snapshot|member/replica)/[a-z0-9_]+\.go$`)
 
 // code serves a file of the embedded sources.
 func (s *Server) code(w http.ResponseWriter, r *http.Request) {
@@ -20,7 +20,7 @@ func (s *Server) code(w http.ResponseWriter, r *http.Request) {
 		text, err = s.solution.Changed[file], nil
 	}
 	if err != nil || !sourceFile.MatchString(file) {
-		http.Error(w, file+" is not a source file of raft, wal, mvcc, snapshot or server/replica", http.StatusNotFound)
+		http.Error(w, file+" is not a source file of raft, wal, mvcc, snapshot or member/replica", http.StatusNotFound)
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

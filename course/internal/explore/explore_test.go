@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 func TestPlay(t *testing.T) {
@@ -63,7 +63,7 @@ func TestServer(t *testing.T) {
 		{"the WAL's code", "GET", "/code/wal/replay.go", "localhost", "", "", 200, "package wal"},
 		{"the store's code", "GET", "/code/mvcc/list.go", "localhost", "", "", 200, "package mvcc"},
 		{"the snapshots' code", "GET", "/code/snapshot/format.go", "localhost", "", "", 200, "package snapshot"},
-		{"the replica's code", "GET", "/code/server/replica/log_actor.go", "localhost", "", "", 200, "package replica"},
+		{"the replica's code", "GET", "/code/member/replica/log_actor.go", "localhost", "", "", 200, "package replica"},
 		{"the hunt's answers", "GET", "/code/sim/mutants/table_raft.go", "localhost", "", "", 404, "not a source file"},
 		{"a missing file", "GET", "/code/raft/none.go", "localhost", "", "", 404, "not a source file"},
 		{"a hunt without Go", "POST", "/api/hunt", "localhost", js, `{"seed":1}`, 422, "install Go"},

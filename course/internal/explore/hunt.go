@@ -13,7 +13,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // A bug hunt: the simulator is built with a known mistake, and runs until a check fails.

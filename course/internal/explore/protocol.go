@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
+	"github.com/holdfast-db/holdfast/sim/laboratory/protocols"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
 )
 
 // Setup selects an implementation of package consensus, and holds the flags that apply to all of its runs.

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/web/look"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 //go:embed web

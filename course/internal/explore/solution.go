@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // Solution is the simulator with a student's code for a lab.

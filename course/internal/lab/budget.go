@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
+	"github.com/holdfast-db/holdfast/sim/laboratory/runlimit"
 )
 
 // The memory of all concurrent checks together, in MiB. The default leaves room for the grader in a container of 768 MB.

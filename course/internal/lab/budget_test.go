@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // crampedRunner notes its memory in MiB, and exceeds its CPU time unless it has a given number of MiB.

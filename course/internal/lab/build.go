@@ -14,9 +14,9 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
-	"github.com/holdfast-db/holdfast/internal/laboratory/external"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/sim/laboratory/external"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // Build is the simulator, compiled with a student's file, or else a student's program in another language.
@@ -45,7 +45,7 @@ type CompileError struct{ Messages string }
 func (e *CompileError) Error() string { return "the code does not compile or start:\n" + e.Messages }
 
 // limitsFile starts the watchdog before any initialization code of the student.
-const limitsFile = "package %s\n\nimport _ \"" + checkout.ModulePath + "/internal/laboratory/runlimit\"\n"
+const limitsFile = "package %s\n\nimport _ \"" + checkout.ModulePath + "/sim/laboratory/runlimit\"\n"
 
 // Build compiles the student's code with the embedded sources. It reads no other file of the workspace. A program in
 // another language has its own build.

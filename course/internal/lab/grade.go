@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
 	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // FullMarks is the score of a solution that passes every check.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 //go:embed handouts scenarios skeletons

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
-	"github.com/holdfast-db/holdfast/internal/laboratory/external"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/external"
 )
 
 // This file has the lab "raft" in other languages than Go.

@@ -88,7 +88,7 @@ const (
 
 import (
 	"` + checkout.ModulePath + `/course/internal/lab/stage"
-	"` + checkout.ModulePath + `/internal/laboratory/protocols"
+	"` + checkout.ModulePath + `/sim/laboratory/protocols"
 	"` + checkout.ModulePath + `/myraft"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/holdfast-db/holdfast"
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 var seedSets = flag.Uint("seed-sets", 3, "with -labs: the sets of seeds with which each solution of a lab with stages is graded")

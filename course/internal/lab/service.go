@@ -9,10 +9,10 @@ import (
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/cluster"
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
-	"github.com/holdfast-db/holdfast/internal/laboratory/external"
-	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/external"
+	"github.com/holdfast-db/holdfast/sim/laboratory/runlimit"
 )
 
 // Service is the lab in which the student writes the client and the state machine of package service.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 var matrix = flag.Bool("labs", false, "grade every solution of every lab (make labs)")

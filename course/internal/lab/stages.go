@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
-	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
-	"github.com/holdfast-db/holdfast/internal/laboratory/suspect"
+	"github.com/holdfast-db/holdfast/sim/laboratory/runlimit"
+	"github.com/holdfast-db/holdfast/sim/laboratory/suspect"
 )
 
 func stageNames(checks []Check) (names []string) {

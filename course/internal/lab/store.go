@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
-	"github.com/holdfast-db/holdfast/internal/laboratory/external"
-	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/sim/laboratory/external"
+	"github.com/holdfast-db/holdfast/sim/laboratory/runlimit"
 )
 
 // Store is the lab in which the student writes a whole implementation of package engine.

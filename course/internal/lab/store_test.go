@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 const goStore, pythonStore = "testdata/logstore/lab_store.go", "testdata/pythonstore/store.py"

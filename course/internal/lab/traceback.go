@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // This file finds the place of an error in a student's Go code.

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
-	"github.com/holdfast-db/holdfast/internal/laboratory/external"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/sim/laboratory/external"
 )
 
 // HandoutFile is the name of the instructions in a workspace.

@@ -17,9 +17,9 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/course/internal/lab/store"
 	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
-	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/protocols"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
 // openStore is set by a file that the build of the lab "store" adds.

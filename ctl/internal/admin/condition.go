@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // remedy returns what an operator can do about a member that says why it isn't ready.

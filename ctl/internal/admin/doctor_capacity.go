@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
 	"github.com/holdfast-db/holdfast/server"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
-	"github.com/holdfast-db/holdfast/internal/member/certcheck"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/certcheck"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // bundle is the content of a certificate file.

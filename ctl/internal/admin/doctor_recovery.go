@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
-	"github.com/holdfast-db/holdfast/internal/member/setaside"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

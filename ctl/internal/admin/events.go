@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // pauseShownFor is the age up to which status mentions a pause.

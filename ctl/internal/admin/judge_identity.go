@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // foreignTo reports whether two endpoints are known to belong to different clusters or lineages.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // linkKinds lists the kinds of links from best to worst.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // measure merges the measurement of one end into the link.

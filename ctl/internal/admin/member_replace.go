@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 const replaceHelp = `Move a member whose machine or data is lost to a new machine or disk. The member keeps its name

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // memberStatus is a row of the status table: what is known about the member at one endpoint.

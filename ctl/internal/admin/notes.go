@@ -8,7 +8,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // A note is advice that a healthy cluster can have too. Scripts read the commands' standard output and exit codes, so a

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )

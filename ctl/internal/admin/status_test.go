@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/release"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // readingMember has a leader. Its linearizable reads have fixed results.

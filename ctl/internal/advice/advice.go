@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // SetAside is the step that makes a member join a cluster that was restored or recovered without it.

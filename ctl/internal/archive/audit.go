@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // Change is the effect of one command.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/state"
 )
 
 func flipped(data []byte, at int) []byte {

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/member/feed"
 )
 
 const (

@@ -3,7 +3,7 @@ package archive
 import (
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/vfs"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // Operations lists the values of Change.Operation.

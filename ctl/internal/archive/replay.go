@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/member/feed"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 const (

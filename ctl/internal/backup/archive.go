@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/server/interchange"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 func newArchive() *cobra.Command {

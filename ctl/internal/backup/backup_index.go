@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/server"
 )
 

@@ -6,7 +6,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/member/feed"
 )
 
 // logCheck asks the source of the new backup whether its log has left the history of an earlier position, which may

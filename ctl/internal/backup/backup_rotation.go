@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/server"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/member/feed"
 )
 
 // baseTimeouts multiplies the timeout during a base snapshot, for which the member may have to walk its whole index.

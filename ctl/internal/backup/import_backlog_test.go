@@ -15,7 +15,7 @@ import (
 
 // etcdDatabase combines the database of one folder that etcd wrote with the WAL of another, or with none.
 func etcdDatabase(t *testing.T, database, wal string) string {
-	fixtures, folder := filepath.Join("..", "..", "..", "server", "internal", "datadir", "testdata"), t.TempDir()
+	fixtures, folder := filepath.Join("..", "..", "..", "server", "offline", "datadir", "testdata"), t.TempDir()
 	err := os.CopyFS(filepath.Join(folder, "snap"), os.DirFS(filepath.Join(fixtures, database, "snap")))
 	if wal != "" {
 		err = errors.Join(err, os.CopyFS(filepath.Join(folder, "wal"), os.DirFS(filepath.Join(fixtures, wal, "wal"))))

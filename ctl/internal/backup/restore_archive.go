@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/feed"
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/server"
-	"github.com/holdfast-db/holdfast/server/interchange"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // replayed is the point of an archive that a restore installs.

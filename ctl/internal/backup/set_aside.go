@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/setaside"
+	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/server"
-	"github.com/holdfast-db/holdfast/server/interchange"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // newSnapshot returns etcdctl's hidden command snapshot. Many runbooks still use status and restore, which etcd 3.6

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/diagnose"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 )
 
 const (

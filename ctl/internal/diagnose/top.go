@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 )
 
 const topHelp = `Show the clients of all members, the busiest keys, and the latest slow and failed requests.

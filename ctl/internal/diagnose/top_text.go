@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 )
 
 // nameRunesMax limits users and libraries, which share their line with many columns.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/backup"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/interchange"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // snapshot describes a snapshot file as an import would read it.

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/server"
-	"github.com/holdfast-db/holdfast/server/tcpproxy"
+	"github.com/holdfast-db/holdfast/server/proxy/tcpproxy"
 )
 
 const gatewayHelp = `Forward TCP connections to the members in round-robin order. Clients need only the

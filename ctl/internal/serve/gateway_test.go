@@ -3,7 +3,7 @@ package serve
 import (
 	"testing"
 
-	"github.com/holdfast-db/holdfast/server/tcpproxy"
+	"github.com/holdfast-db/holdfast/server/proxy/tcpproxy"
 )
 
 func TestHealthPortNeedsOneMemberPerHost(t *testing.T) {

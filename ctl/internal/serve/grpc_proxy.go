@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/server/grpcproxy"
+	"github.com/holdfast-db/holdfast/server/proxy/grpcproxy"
 )
 
 const grpcProxyHelp = `Reduce the load that many clients put on a cluster. The proxy coalesces watches on

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 

@@ -1,6 +1,6 @@
 package conn
 
-import "github.com/holdfast-db/holdfast/internal/member/reason"
+import "github.com/holdfast-db/holdfast/internal/health/reason"
 
 // History identifies a history. Either ID is empty if it is unknown.
 type History struct {

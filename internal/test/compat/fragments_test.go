@@ -13,13 +13,13 @@ import (
 // member's texts, because they predate reason codes. The rest of each text may be reworded.
 func TestMatchedFragmentsStay(t *testing.T) {
 	for file, fragments := range map[string][]string{
-		"internal/member/recovery/rejoin.go":     {"take it in again"},
-		"internal/member/recovery/divergence.go": {"differ from that of a majority"},
-		"server/api/maintenance.go":              {"doesn't vote yet"},
-		"server/internal/front/addresses.go":     {"reads its data"},
-		"server/internal/condition/probe.go":     {"catching up"},
-		"server/internal/peerhttp/waiting.go":    {"takes it in again"},
-		"transport/frame.go":                     {"doesn't take part yet"},
+		"member/recovery/rejoin.go":           {"take it in again"},
+		"member/recovery/divergence.go":       {"differ from that of a majority"},
+		"server/api/maintenance.go":           {"doesn't vote yet"},
+		"server/internal/front/addresses.go":  {"reads its data"},
+		"server/internal/condition/probe.go":  {"catching up"},
+		"server/internal/peerhttp/waiting.go": {"takes it in again"},
+		"transport/frame.go":                  {"doesn't take part yet"},
 		"server/internal/driver/conditions.go": {
 			"disk hangs", "disk is full", "catching up", "the log that the leader sends", "none can be reached",
 			"the leader of the cluster that this member joins", "refuse this one",

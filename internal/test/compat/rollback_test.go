@@ -135,7 +135,7 @@ func TestRestoredByRelease(t *testing.T) {
 // The import is into etcd's own directory.
 func TestReleaseOpensInstalledData(t *testing.T) {
 	t.Parallel()
-	etcd := filepath.Join("..", "..", "..", "server", "internal", "datadir", "testdata", "stopped")
+	etcd := filepath.Join("..", "..", "..", "server", "offline", "datadir", "testdata", "stopped")
 	for _, commit := range reversible {
 		for _, command := range []string{"import", "restore"} {
 			member := newMember(t)

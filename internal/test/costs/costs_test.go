@@ -12,7 +12,7 @@ import (
 )
 
 // counted lists the packages whose basic blocks count: those whose work can depend on the stored data.
-const counted = "github.com/google/btree,./measure,../../../mvcc,../../../server/auth,../../../server/internal/admission,../../../server/internal/expiry,../../../server/internal/snapshotpolicy,../../../server/internal/sorted,../../../server/replica,../../../server/state"
+const counted = "github.com/google/btree,./measure,../../../mvcc,../../../member/auth,../../../member/internal/admission,../../../member/internal/expiry,../../../member/internal/snapshotpolicy,../../../member/internal/sorted,../../../member/replica,../../../member/state"
 
 // A cost that doesn't depend on a size grows by at most flatMax at ten times that size, which allows for a logarithm.
 // Any other cost grows by at most linearMax.

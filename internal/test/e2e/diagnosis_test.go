@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )

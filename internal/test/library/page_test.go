@@ -3,6 +3,7 @@ package library
 import (
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -51,11 +52,20 @@ func TestPageNamesEveryPackage(t *testing.T) {
 	out, err := cmd.Output()
 	must(t, err)
 	page := readPage(t, "docs/reference/library.md")
-	for _, path := range strings.Fields(string(out)) {
-		name := strings.TrimPrefix(path, "github.com/holdfast-db/holdfast/")
-		top, _, _ := strings.Cut(name, "/")
-		if !strings.Contains(path+"/", "/internal/") && !strings.Contains(page, "`"+name+"`") && !strings.Contains(page, "`"+top+"/...`") {
+	for _, importPath := range strings.Fields(string(out)) {
+		name := strings.TrimPrefix(importPath, "github.com/holdfast-db/holdfast/")
+		if !strings.Contains(importPath+"/", "/internal/") && !namesPackage(page, name) {
 			t.Errorf("docs/reference/library.md doesn't mention package %s", name)
 		}
 	}
+}
+
+// namesPackage reports whether a page quotes a package's path, or a pattern such as `bench/...` that matches the path.
+func namesPackage(page, name string) bool {
+	for tree := name; tree != "."; tree = path.Dir(tree) {
+		if strings.Contains(page, "`"+tree+"/...`") {
+			return true
+		}
+	}
+	return strings.Contains(page, "`"+name+"`")
 }

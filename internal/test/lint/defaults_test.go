@@ -13,7 +13,7 @@ import (
 
 // withDefaults are the deterministic packages that give library users real I/O or random salts when an option is nil.
 // Only their defaults.go may do so.
-var withDefaults = []string{"wal", "snapshot", "server/replica"}
+var withDefaults = []string{"wal", "snapshot", "member/replica"}
 
 // seamFields are the options that another deterministic package must set, so that the simulator never gets a default.
 var seamFields = map[string][]string{"wal.Options": {"FS", "Salt"}, "snapshot.Options": {"FS"}}

@@ -105,7 +105,7 @@ func TestMakefileTestsEverything(t *testing.T) {
 		}
 		var by []string
 		for _, pattern := range patterns {
-			if allowed(p.name(), []string{strings.TrimPrefix(pattern, "./")}) {
+			if matches(p.name(), strings.TrimPrefix(pattern, "./")) {
 				by = append(by, pattern)
 			}
 		}

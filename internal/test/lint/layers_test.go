@@ -6,103 +6,127 @@ import (
 	"testing"
 )
 
-// layers orders the top-level folders from the bottom up. A package may import packages of its own folder and of earlier
-// folders. Tests, and the packages in internal/test that serve them, may import anything.
-var layers = []string{
-	"internal", "vfs", "raft", "wal", "snapshot", "mvcc", "transport", "linearizability", "server", "ctl", "sim", "bench", "course", "cmd", "examples",
+// layers orders the module from the bottom up. A package belongs to the first pattern that matches it. A package may
+// import the packages of its own pattern and of lower layers. Tests, and internal/test, may import anything.
+var layers = [][]string{
+	{"internal/...", module},
+	{"vfs/..."},
+	{"raft/..."},
+	// Users write batching policies against server/batch, so that package keeps its path although the member imports it.
+	{"wal/...", "snapshot/...", "mvcc/...", "transport/...", "linearizability/...", "server/batch"},
+	{"member/..."},
+	{"server/...", "sim/..."},
+	{"ctl/...", "torture/...", "bench/...", "course/..."},
+	{"cmd/...", "examples/..."},
 }
 
-// upward lists the packages that import from a later folder, with the reason why each can't move there.
-var upward = map[string]rule{
-	"internal/laboratory/protocols": {[]string{"sim/consensus", "sim/consensus/flexibleraft", "sim/consensus/holdfastraft", "sim/consensus/shortraft"},
-		"sim and course both use it, and course can't import sim/internal"},
-	"internal/laboratory/external": {[]string{"sim/consensus"}, "sim and course both use it, and course can't import sim/internal"},
-	"internal/laboratory/simflag":  {[]string{"sim", "sim/sweep"}, "sim and course both use it, and course can't import sim/internal"},
-	"internal/member/recovery": {[]string{"raft", "wal", "snapshot", "transport", "server/state", "server/replica"},
-		"server and sim both drive it, and sim can't import server/internal"},
-	"internal/member/peering":    {[]string{"raft", "transport"}, "transport/tcp, server and sim all drive it, and users don't need it"},
-	"internal/testbed/mvccmodel": {[]string{"mvcc"}, "an oracle for the tests of mvcc and for sim; it shares only types with mvcc"},
-	"internal/testbed/authmodel": {[]string{"server/auth"}, "an oracle for the tests of server/auth and for sim; it shares only types with server/auth"},
-	"internal/member/batching":   {[]string{"raft", "wal", "server/batch"}, "server, sim and bench all use it, and only server could import server/internal"},
-	"internal/member/feed":       {[]string{"raft"}, "server and ctl both use it, and ctl can't import server/internal"},
-	"internal/member/fork":       {[]string{"raft", "wal", "snapshot"}, "server/replica and recovery both use it, and recovery can't import server/internal"},
-	"internal/member/asidedir":   {[]string{"vfs"}, "server/replica and recovery both use it, and recovery can't import server/internal"},
-	"internal/member/setaside":   {[]string{"wal"}, "server and ctl both use it, and ctl can't import server/internal"},
-}
-
-func forTests(name string) bool { return strings.HasPrefix(name, "internal/test/") }
-
-// ownImports returns the packages of this module that p imports directly.
-func ownImports(p goPackage) (names []string) {
-	for _, imported := range p.Imports {
-		if name, own := strings.CutPrefix(imported, module+"/"); own || imported == module {
-			names = append(names, name)
+// layerOf returns a package's layer and pattern. The layer is -1 if no pattern matches.
+func layerOf(name string) (layer int, pattern string) {
+	for layer, patterns := range layers {
+		for _, pattern := range patterns {
+			if matches(name, pattern) {
+				return layer, pattern
+			}
 		}
 	}
-	return names
+	return -1, ""
 }
 
-func layerOf(name string) int {
-	folder, _, _ := strings.Cut(name, "/")
-	return slices.Index(layers, folder)
+func mayImport(importer, imported string) bool {
+	upper, ownPattern := layerOf(importer)
+	lower, pattern := layerOf(imported)
+	return lower < upper || pattern == ownPattern
 }
 
-func TestImportsBetweenFoldersRunOneWay(t *testing.T) {
-	used := map[[2]string]bool{}
+func TestImportsRunDownward(t *testing.T) {
 	for _, p := range list(t) {
 		name := p.name()
-		if forTests(name) || len(p.GoFiles) == 0 || name == module { // the root package imports nothing
+		if forTests(name) || len(p.GoFiles) == 0 {
 			continue
 		}
-		if layerOf(name) < 0 {
+		if layer, _ := layerOf(name); layer < 0 {
 			t.Errorf("%s is in a new top-level folder: add the folder to layers", name)
 			continue
 		}
 		for _, imported := range ownImports(p) {
-			if layerOf(imported) <= layerOf(name) {
-				continue
-			}
-			used[[2]string{name, imported}] = true
-			if !slices.Contains(upward[name].may, imported) {
-				t.Errorf("%s imports %s, which is in a higher layer: move one of the two packages", name, imported)
-			}
-		}
-	}
-	for name, r := range upward {
-		for _, imported := range r.may {
-			if !used[[2]string{name, imported}] {
-				t.Errorf("%s no longer imports %s: remove the exception", name, imported)
+			if !mayImport(name, imported) {
+				t.Errorf("%s imports %s, which is not in a lower layer: move one of the two packages", name, imported)
 			}
 		}
 	}
 }
 
-// linkedBy returns the packages of this module that roots import, directly or indirectly, and the roots themselves.
-// Each package maps to a chain of imports that leads to it.
-func linkedBy(packages []goPackage, roots ...string) map[string]string {
-	imports, chains := map[string][]string{}, map[string]string{}
-	for _, p := range packages {
-		imports[p.name()] = ownImports(p)
+func TestOrderOfLayers(t *testing.T) {
+	for _, c := range []struct {
+		importer, imported string
+		want               bool
+	}{
+		{"sim/operator", "member/replica", true},
+		{"server", "server/internal/driver", true},
+		{"member/batching", "server/batch", true},
+		{"server/batch", "server/api", false},
+		{"member/replica", "server/api", false},
+		{"sim", "server/api", false},
+		{"server", "sim", false},
+		{"internal/cli", "raft", false},
+		{"linearizability", "mvcc", false},
+	} {
+		if mayImport(c.importer, c.imported) != c.want {
+			t.Errorf("mayImport(%s, %s) = %t", c.importer, c.imported, !c.want)
+		}
 	}
-	for _, root := range roots {
-		chains[root] = root
-	}
-	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {
-		for _, imported := range imports[queue[0]] {
-			if chains[imported] == "" {
-				chains[imported] = chains[queue[0]] + " -> " + imported
-				queue = append(queue, imported)
+}
+
+// fileSystem has the packages behind vfs, and their only dependency.
+var fileSystem = []string{"vfs", "internal/disk", "internal/base/platform", "golang.org/x/sys/..."}
+
+// libraries lists everything that a library may link besides the standard library, directly or indirectly. A program
+// that imports one library gets only these packages, and an oracle shares no code with the system that it checks.
+var libraries = map[string][]string{
+	"raft":            nil,
+	"vfs":             fileSystem,
+	"wal":             append([]string{"raft"}, fileSystem...),
+	"snapshot":        append([]string{"raft", "github.com/klauspost/compress/...", "github.com/cespare/xxhash/v2"}, fileSystem...),
+	"mvcc":            {"github.com/google/btree"},
+	"transport":       {"raft"},
+	"transport/tcp":   {"raft", "transport/...", "internal/base/...", "golang.org/x/sys/..."},
+	"linearizability": {"github.com/anishathalye/porcupine"},
+	"server/batch":    nil,
+	"sim/consensus":   nil,
+}
+
+func TestDependenciesOfLibraries(t *testing.T) {
+	packages := list(t)
+	for library, permitted := range libraries {
+		if !slices.ContainsFunc(packages, func(p goPackage) bool { return p.name() == library }) {
+			t.Errorf("%s doesn't exist: correct its line in libraries", library)
+		}
+		for name, chain := range linkedBy(packages, library) {
+			if name != library && !standard(packages, name) && !matches(name, permitted...) {
+				t.Errorf("a library has a new dependency: %s; remove one of these imports", chain)
 			}
 		}
 	}
-	return chains
+}
+
+// TestStoreLinksNoLaboratory keeps the laboratory, the course and the embedded sources out of production code.
+func TestStoreLinksNoLaboratory(t *testing.T) {
+	laboratory := []string{"sim/...", "linearizability/...", "torture/...", "bench/...", "course/...", "mvcc/mvccmodel", "member/auth/authmodel", module}
+	linked := linkedBy(list(t), "cmd/holdfastd")
+	for name, chain := range linked {
+		if matches(name, laboratory...) {
+			t.Errorf("holdfastd links the laboratory: %s; remove one of these imports", chain)
+		}
+	}
+	if linked["raft"] == "" {
+		t.Errorf("the imports of holdfastd were not followed: found only %v", linked)
+	}
 }
 
 func TestBinaryLinksNoTestCode(t *testing.T) {
-	packages := list(t)
-	linked := linkedBy(packages, "cmd/holdfast", "cmd/holdfastd")
-	for _, p := range packages {
-		if chain := linked[p.name()]; chain != "" && (forTests(p.name()) || slices.Contains(p.Imports, "testing")) {
+	linked := linkedBy(list(t), "cmd/holdfast", "cmd/holdfastd")
+	for name, chain := range linked {
+		if forTests(name) || name == "testing" {
 			t.Errorf("a program links internal/test or package testing: %s; separate the shipped code from the test code", chain)
 		}
 	}
@@ -111,23 +135,4 @@ func TestBinaryLinksNoTestCode(t *testing.T) {
 	}
 }
 
-// TestStoreLinksNoLaboratory keeps the laboratory, the course and the embedded sources out of production code.
-func TestStoreLinksNoLaboratory(t *testing.T) {
-	production := []string{"raft/...", "wal/...", "snapshot/...", "mvcc/...", "transport/...", "vfs/...", "server/...", "ctl/...", "cmd/holdfastd"}
-	laboratory := []string{"sim/...", "linearizability/...", "bench/...", "course/...", "internal/laboratory/...", module}
-	packages := list(t)
-	var roots []string
-	for _, p := range packages {
-		if allowed(p.name(), production) {
-			roots = append(roots, p.name())
-		}
-	}
-	if !slices.Contains(roots, "cmd/holdfastd") {
-		t.Fatalf("holdfastd is not among the checked packages: %v", roots)
-	}
-	for name, chain := range linkedBy(packages, roots...) {
-		if allowed(name, laboratory) {
-			t.Errorf("production code links the laboratory: %s; remove one of these imports", chain)
-		}
-	}
-}
+func forTests(name string) bool { return strings.HasPrefix(name, "internal/test/") }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -16,7 +17,6 @@ const module = "github.com/holdfast-db/holdfast"
 type goPackage struct {
 	ImportPath string
 	Dir        string
-	Standard   bool
 	Imports    []string
 	GoFiles    []string
 }
@@ -42,4 +42,50 @@ func list(t *testing.T) []goPackage {
 		}
 		packages = append(packages, p)
 	}
+}
+
+// ownImports returns the packages of this module that p imports directly.
+func ownImports(p goPackage) (names []string) {
+	for _, imported := range p.Imports {
+		if name, own := strings.CutPrefix(imported, module+"/"); own || imported == module {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// linkedBy returns the roots, the packages of this module that the roots import directly or indirectly, and the other
+// packages that any of those imports directly. Each package maps to a chain of imports that leads to it.
+func linkedBy(packages []goPackage, roots ...string) map[string]string {
+	imports, chains := map[string][]string{}, map[string]string{}
+	for _, p := range packages {
+		imports[p.name()] = p.Imports
+	}
+	for _, root := range roots {
+		chains[root] = root
+	}
+	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {
+		for _, imported := range imports[queue[0]] {
+			name := strings.TrimPrefix(imported, module+"/")
+			if chains[name] == "" {
+				chains[name] = chains[queue[0]] + " -> " + name
+				queue = append(queue, name)
+			}
+		}
+	}
+	return chains
+}
+
+// standard reports whether a name from linkedBy is a package of the standard library.
+func standard(packages []goPackage, name string) bool {
+	first, _, _ := strings.Cut(name, "/")
+	return !strings.Contains(first, ".") && !slices.ContainsFunc(packages, func(p goPackage) bool { return p.name() == name })
+}
+
+// matches reports whether a package matches any pattern. A pattern that ends in /... matches a package and all packages below it.
+func matches(name string, patterns ...string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		tree, recursive := strings.CutSuffix(pattern, "/...")
+		return name == tree || recursive && strings.HasPrefix(name, tree+"/")
+	})
 }

@@ -139,7 +139,7 @@ func TestCommentsNameFiles(t *testing.T) {
 }
 
 func TestWrongNamesAreSeen(t *testing.T) {
-	p := &tree{files: []string{"README.md", "raft/README.md", "raft/election.go", "server/replica/core.go"}, declared: map[string]map[string]bool{}, used: map[string]bool{}, comments: map[string][]comment{}}
+	p := &tree{files: []string{"README.md", "raft/README.md", "raft/election.go", "member/replica/core.go"}, declared: map[string]map[string]bool{}, used: map[string]bool{}, comments: map[string][]comment{}}
 	if err := p.addGo("raft/election.go", []byte("package raft\nfunc (n *Node) campaign() {}\nfunc start() {}\ntype Node struct{ lastIndex int }")); err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +158,7 @@ func TestWrongNamesAreSeen(t *testing.T) {
 			t.Errorf("%s: %q, want %q", code, got, want)
 		}
 	}
-	if got := p.missingFiles("raft", "election.go, ../server/replica/core.go, raft/*.go and `vote.go`, (vote.md)."); !slices.Equal(got, []string{"vote.go", "vote.md"}) {
+	if got := p.missingFiles("raft", "election.go, ../member/replica/core.go, raft/*.go and `vote.go`, (vote.md)."); !slices.Equal(got, []string{"vote.go", "vote.md"}) {
 		t.Errorf("missing %q", got)
 	}
 	if vague.FindString(`it is (design, "Identity")`) == "" || vague.FindString("two files, three folders") != "" {

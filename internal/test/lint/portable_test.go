@@ -26,7 +26,7 @@ func TestPortableCode(t *testing.T) {
 			if found := posixErrno.Find(text); found != nil && !unixOnly.MatchString(name) {
 				t.Errorf("%s/%s: %s is never true on Windows; use platform.Is", p.name(), name, found)
 			}
-			if found := inexact.Find(text); found != nil && (p.name() == "sim" || strings.HasPrefix(p.name(), "sim/internal") || strings.HasPrefix(p.name(), "sim/consensus") || strings.HasPrefix(p.name(), "sim/operator") || p.name() == "internal/laboratory/value") {
+			if found := inexact.Find(text); found != nil && (p.name() == "sim" || strings.HasPrefix(p.name(), "sim/internal") || strings.HasPrefix(p.name(), "sim/consensus") || strings.HasPrefix(p.name(), "sim/operator") || p.name() == "sim/laboratory/value") {
 				t.Errorf("%s/%s: the result of %s) depends on the processor; see sim/internal/random", p.name(), name, found)
 			}
 		}

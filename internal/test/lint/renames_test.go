@@ -12,12 +12,12 @@ var bareRename = regexp.MustCompile(`\b(os|syscall|unix)\.(Rename\w*|Link)\b`)
 
 // mayRename lists the packages that may call the operating system's rename, each with its reason.
 var mayRename = map[string]string{
-	"internal/disk":                   "implements the seam, whose users face simulated crashes",
-	"internal/disk/durable":           "adds the syncs",
-	"internal/laboratory/rebuild":     "fills a cache, and compares each file before its use",
-	"internal/testbed/proc":           "fills a cache of programs for tests",
-	"sim/torturecmd/internal/torture": "controls the faults of a running member",
-	"bench/zookeeper":                 "fills a cache of downloads",
+	"internal/disk":          "implements the seam, whose users face simulated crashes",
+	"internal/disk/durable":  "adds the syncs",
+	"sim/laboratory/rebuild": "fills a cache, and compares each file before its use",
+	"internal/testbed/proc":  "fills a cache of programs for tests",
+	"torture":                "controls the faults of a running member",
+	"bench/zookeeper":        "fills a cache of downloads",
 }
 
 // A rename without a sync of the directory is undone by a power failure, after the command has reported success.

@@ -112,7 +112,7 @@ var checks = []check{
 	{name: "failures", subject: api, needs: []need{linux, history, strace}},
 	{name: "sick-members", subject: "readiness, disk faults, the proxies", needs: []need{linux, maven, strace, program("prlimit")}},
 	{name: "scripts", subject: "a command", needs: []need{linux, history}},
-	{name: "migration", subject: "server/interchange, import, restore", needs: []need{debian}},
+	{name: "migration", subject: "server/offline/interchange, import, restore", needs: []need{debian}},
 	{name: "bystanders", subject: "how requests wait, the cost of an operation", needs: []need{linux, history}},
 	{name: "bench-bound", subject: "the use of memory or disk space", needs: []need{linux}},
 	{name: "fuzz-short", subject: "a parser"},

@@ -28,14 +28,14 @@ var groups = []group{
 
 	// These packages' tests start goroutines. The race detector needs a second build of every dependency, so make test
 	// runs the tests without the detector, and make check runs them again with the detector.
-	{"core", under(".", "snapshot server/state transport/tcp linearizability")},
+	{"core", under(".", "snapshot member/state transport/tcp linearizability")},
 
 	// These packages start no goroutine, so they never need the race detector.
 	{"plain", slices.Concat(
-		under(".", "raft/... transport vfs sim/internal/... internal/member/... internal/web/..."),
+		under(".", "raft/... mvcc/... transport vfs member/... sim/internal/... internal/health/... internal/web/..."),
 		engine(),
-		under("./server", "interchange options token internal/datadir"),
-		under("./internal", "disk base/offheap base/periodic base/pki base/textfile testbed/checkout testbed/mvccmodel testbed/proc"),
+		under("./server", "offline/... options internal/token"),
+		under("./internal", "disk base/offheap base/periodic base/pki base/textfile testbed/checkout testbed/proc"),
 	)},
 
 	// Operators' commands.
@@ -43,14 +43,14 @@ var groups = []group{
 	{"commands", under(".", "cmd/... ctl/...")},
 
 	// These tests build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
-	{"suites", under(".", "internal/test/... sim/torturecmd/internal/torture/...")},
+	{"suites", under(".", "internal/test/... torture/...")},
 
 	// The laboratory's commands, the benchmarks, the course and the proxy.
 	{"concurrent-tools", slices.Concat(
 		under("./bench/internal", "fsync grpcclient harness load local policybench replbench walbench"),
-		under(".", "internal/laboratory/runlimit server/grpcproxy"),
+		under(".", "sim/laboratory/runlimit server/proxy/grpcproxy"),
 	)},
-	{"tools", under(".", "sim/... course/... bench/... linearizability/historycmd/... internal/laboratory/...")},
+	{"tools", under(".", "sim/... course/... bench/... linearizability/historycmd/...")},
 
 	// Any other package may start goroutines, and runs with the race detector.
 	{"concurrent", under(".", "...")},

@@ -25,9 +25,9 @@ func TestFirstMatchingGroupTakesPackage(t *testing.T) {
 		"./raft":                   "plain",
 		"./raft/new":               "plain",
 		"./rafter":                 "concurrent",
-		"./server/internal/window": "plain",
+		"./member/internal/window": "plain",
 		"./server/internal/new":    "concurrent",
-		"./server/state":           "core",
+		"./member/state":           "core",
 		"./sim/internal/timed":     "timed",
 		"./sim/new":                "tools",
 	} {

@@ -67,7 +67,7 @@ func lowestPriority(steps lane) lane {
 }
 
 var lint = step{
-	name: "lint", about: "gofmt, vet, staticcheck and the import rules",
+	name: "lint", about: "gofmt, vet, staticcheck and the order of layers",
 	command: "{MAKE} lint",
 }
 

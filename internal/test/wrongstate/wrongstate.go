@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // Replace replays the WAL in a data directory with another text in its entries, and leaves a snapshot of the result. The

@@ -37,20 +37,20 @@ var Engine = []Package{
 	{Path: "wal", MayImport: durations},
 	{Path: "snapshot"},
 	{Path: "mvcc", NotCovered: modeled},
-	{Path: "internal/member/batching", MayImport: durations, NotCovered: onlyTiming, NotMutated: onlyTiming},
-	{Path: "server/internal/sorted", NotCovered: utility, NotMutated: utility},
-	{Path: "server/internal/statehash", NotCovered: utility, NotMutated: utility},
-	{Path: "server/auth", NotCovered: modeled, NotMutated: modeled},
-	{Path: "server/state", MayImport: durations, NotCovered: modeled},
-	{Path: "server/internal/window", MayImport: durations},
-	{Path: "server/internal/expiry", MayImport: durations},
-	{Path: "server/internal/admission", MayImport: durations},
-	{Path: "server/internal/snapshotpolicy"},
-	{Path: "internal/member/fork"},
-	{Path: "internal/member/asidedir"},
-	{Path: "server/replica", MayImport: []string{"time", "weak"}}, // weak pointers are only compared with live pointers
-	{Path: "internal/member/recovery", MayImport: durations},
-	{Path: "internal/member/peering", NotCovered: connections, NotMutated: connections},
+	{Path: "member/batching", MayImport: durations, NotCovered: onlyTiming, NotMutated: onlyTiming},
+	{Path: "member/internal/sorted", NotCovered: utility, NotMutated: utility},
+	{Path: "member/internal/statehash", NotCovered: utility, NotMutated: utility},
+	{Path: "member/auth", NotCovered: modeled, NotMutated: modeled},
+	{Path: "member/state", MayImport: durations, NotCovered: modeled},
+	{Path: "member/internal/window", MayImport: durations},
+	{Path: "member/internal/expiry", MayImport: durations},
+	{Path: "member/internal/admission", MayImport: durations},
+	{Path: "member/internal/snapshotpolicy"},
+	{Path: "member/internal/fork"},
+	{Path: "member/internal/asidedir"},
+	{Path: "member/replica", MayImport: []string{"time", "weak"}}, // weak pointers are only compared with live pointers
+	{Path: "member/recovery", MayImport: durations},
+	{Path: "transport/peering", NotCovered: connections, NotMutated: connections},
 }
 
 // Excluded lists the packages that the engine imports, but that none of the checks includes, each with the reason.
@@ -58,15 +58,15 @@ var Excluded = map[string]string{
 	"vfs":                    "it opens the real file system, which the simulators replace",
 	"internal/disk":          "it implements the real disk beside the simulated disk",
 	"transport":              "it defines the network's interface and the format of frames, which fuzz tests check",
-	"internal/member/reason": "it holds the codes and texts of conditions, which the server and its tools share",
+	"internal/health/reason": "it holds the codes and texts of conditions, which the server and its tools share",
 }
 
 // Simulators lists the deterministic packages that test the engine. They are neither covered nor mutated.
 var Simulators = []Package{
 	{Path: "internal/disk/diskmodel", MayImport: durations},
 	{Path: "internal/disk/failcall"},
-	{Path: "internal/testbed/authmodel"},
-	{Path: "internal/testbed/mvccmodel"},
+	{Path: "member/auth/authmodel"},
+	{Path: "mvcc/mvccmodel"},
 	{Path: "sim", MayImport: durations},
 	{Path: "sim/consensus/internal/search"},
 	{Path: "sim/consensus/internal/world", MayImport: []string{"time", "maps"}}, // maps are only copied, or listed in sorted order

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 )
 
 // observe runs Top for a second of synctest's time, during which load runs.

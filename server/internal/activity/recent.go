@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 

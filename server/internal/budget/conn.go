@@ -10,10 +10,10 @@ import (
 
 	"google.golang.org/grpc/peer"
 
-	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // Conn is a client connection's part of one Budget. The zero value is ready for use.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
-	"github.com/holdfast-db/holdfast/internal/member/certcheck"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/certcheck"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 

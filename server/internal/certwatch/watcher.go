@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 const (

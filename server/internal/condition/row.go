@@ -1,6 +1,6 @@
 package condition
 
-import "github.com/holdfast-db/holdfast/internal/member/reason"
+import "github.com/holdfast-db/holdfast/internal/health/reason"
 
 // row gives the effects of one condition. A field that is zero means no effect.
 type row struct {

@@ -34,9 +34,9 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // newResponse has a row for each method that takes the detour.

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // leaseEnded implements replica.Config.LeaseAudit.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/lowload"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/peering"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 

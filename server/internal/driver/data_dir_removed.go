@@ -5,11 +5,11 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
-	"github.com/holdfast-db/holdfast/server/internal/datadir"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 )
 
 // If a member's files are deleted while it runs, its memory may hold the last copy of the data, so the process

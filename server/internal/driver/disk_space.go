@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

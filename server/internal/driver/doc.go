@@ -24,7 +24,7 @@
 //
 // A client request needs no additional goroutine, timer or queue (requests.go). The handler's
 // goroutine encodes the request, puts it into the core's mailbox and waits on a pooled channel for
-// the actor's response. Most KV requests have no handler goroutine either (direct.go): the
+// the actor's response. Most KV requests have no handler goroutine either (submit.go): the
 // connection's reader submits all requests that arrived together, and the connection's writer
 // builds each response once the actor has marked it ready. The actors count timeouts in ticks.
 // Reads run on an immutable view, on the handler's goroutine.
@@ -38,8 +38,8 @@
 //
 // Background jobs (jobs.go) write snapshots, and yield CPU and disk to other work.
 //
-// Decisions about consensus, storage and recovery are made by deterministic code in server/replica,
-// internal/member/recovery and the packages below them, which the simulator tests. The exception is the detection of a
+// Decisions about consensus, storage and recovery are made by deterministic code in member/replica,
+// member/recovery and the packages below them, which the simulator tests. The exception is the detection of a
 // removed data directory (data_dir_removed.go, file_guard.go): it affects correctness, but only the tests of
 // this package and of package server cover it.
 package driver

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/lowload"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 

@@ -5,8 +5,8 @@ import (
 	"context"
 	"io"
 
-	"github.com/holdfast-db/holdfast/internal/member/feed"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/feed"
+	"github.com/holdfast-db/holdfast/member/state"
 )
 
 // baseSnapshot is the full copy of the state from which a continuous backup starts. It is encoded as the client reads

@@ -10,8 +10,8 @@ import (
 	"syscall"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/internal/datadir"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 )
 
 // fileGuard is a disk.FS that detects when another process removes or replaces files that the member needs for

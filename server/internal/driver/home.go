@@ -2,7 +2,7 @@ package driver
 
 import (
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/transport"
 )
 

@@ -4,8 +4,8 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // snapshotGraceMax bounds how long a shutdown waits for a snapshot that is being written. Service managers kill

@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // leaderChanges derives the cause of each change of leader from Raft's events. Only the core actor uses it, except for last.

@@ -3,7 +3,7 @@ package driver
 import (
 	"sync"
 
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // mailboxBacklog is the number of queued events at which addWait and putWait block, which slows down the peer

@@ -3,7 +3,7 @@ package driver
 import (
 	"testing"
 
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // TestMailboxCharges: of all who add to a mailbox, one sees to it until it is emptied.

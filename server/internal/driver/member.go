@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
@@ -15,8 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/tracing"
+	"github.com/holdfast-db/holdfast/server/internal/tracing"
 )
 
 // Member is the interface between the client services and a running cluster member. It holds the Replica, the

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // monitor wraps a recovery.Monitor, which decides which peers this member may connect to and when this member must

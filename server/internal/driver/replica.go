@@ -8,12 +8,12 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // replicaConfig converts the server's settings to a replica.Config.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // call is a request to one of the replica's actors, together with the channel on which the requesting goroutine

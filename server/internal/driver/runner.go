@@ -3,7 +3,7 @@ package driver
 import (
 	"sync"
 
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/member/replica"
 )
 
 // runner holds the lock and the state for running one actor. A step is the processing of one batch: all events

@@ -24,7 +24,7 @@ var errDeclined = fmt.Errorf("%w: the last transfer found the disk full, and no 
 const (
 	// declineElections is the delay after the second failed transfer, in election timeouts. The delay then doubles, up to
 	// declineDoublingsMax times. The first failure has no delay, because a follower makes room in two steps
-	// (server/internal/snapshotpolicy/reclaim.go).
+	// (member/internal/snapshotpolicy/reclaim.go).
 	declineElections    = 5
 	declineDoublingsMax = 6
 	// gainBytesMax is the growth of the free space that always justifies a transfer. Less than the missing bytes can

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // publishHashes stores the latest hashes of the state machine for other goroutines, which compare them with the

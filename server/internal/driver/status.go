@@ -3,13 +3,13 @@ package driver
 import (
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 

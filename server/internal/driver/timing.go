@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // Activity returns the record of this member's clients.

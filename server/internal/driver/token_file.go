@@ -7,9 +7,9 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/token"
+	"github.com/holdfast-db/holdfast/server/internal/token"
 )
 
 const (

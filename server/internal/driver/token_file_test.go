@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
-	"github.com/holdfast-db/holdfast/server/state"
-	"github.com/holdfast-db/holdfast/server/token"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/server/internal/token"
 )
 
 func newTokenFile(fs disk.FS) *tokenFile {

@@ -10,13 +10,13 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/holdfast-db/holdfast/internal/member/reason"
-	"github.com/holdfast-db/holdfast/internal/member/setaside"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/internal/certwatch"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/offline/setaside"
 )
 
 // Addresses holds the listeners of a member's client URLs and --listen-metrics-urls. They are bound at the beginning of

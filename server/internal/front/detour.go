@@ -4,7 +4,7 @@ import (
 	"net"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/internal/detour"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )

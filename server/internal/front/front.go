@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/tracing"
+	"github.com/holdfast-db/holdfast/server/internal/tracing"
 )
 
 // Front serves clients on a member's addresses.

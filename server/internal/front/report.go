@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/release"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
-	"github.com/holdfast-db/holdfast/internal/member/setaside"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
+	"github.com/holdfast-db/holdfast/server/offline/setaside"
 )
 
 func (a *Addresses) serveReport(w http.ResponseWriter, r *http.Request) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
 	"github.com/holdfast-db/holdfast/internal/base/socket"
-	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/machine"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/pki"
 	"github.com/holdfast-db/holdfast/internal/base/socket"
-	"github.com/holdfast-db/holdfast/internal/member/certcheck"
+	"github.com/holdfast-db/holdfast/internal/health/certcheck"
 	"github.com/holdfast-db/holdfast/server/internal/certwatch"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/settings"

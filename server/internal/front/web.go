@@ -8,10 +8,10 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/api"
-	"github.com/holdfast-db/holdfast/server/gateway"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
+	"github.com/holdfast-db/holdfast/server/internal/gateway"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )

@@ -2,7 +2,7 @@ package identity
 
 import (
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
 )
 
 // Beside is declared here because the released API of package server names this type.

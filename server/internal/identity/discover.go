@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfast-db/holdfast/server/discovery"
+	"github.com/holdfast-db/holdfast/server/internal/discovery"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
-	"github.com/holdfast-db/holdfast/internal/member/reason"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"

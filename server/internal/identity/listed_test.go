@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 func TestCheckListed(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
 )
 

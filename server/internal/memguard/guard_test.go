@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // threeAndLearner has the voters 1 to 3 and the learner 4.

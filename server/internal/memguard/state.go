@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
 	"github.com/holdfast-db/holdfast/raft"
 )
 

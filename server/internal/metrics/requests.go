@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/member/state"
 )
 
 // requestNames maps names of replicated requests to etcd's, where the two differ.

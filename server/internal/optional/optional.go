@@ -8,11 +8,11 @@ package optional
 import (
 	"context"
 
-	"github.com/holdfast-db/holdfast/internal/member/diagnosis"
-	"github.com/holdfast-db/holdfast/internal/member/feed"
-	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/feed"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // All has every optional method. Add each new interface of this package here.

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/member/auth"
 )
 
 // cachedPasswordsMax is the number of users whose password is cached.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
-	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 const (

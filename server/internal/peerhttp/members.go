@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 const membersPath = "/members"

@@ -8,8 +8,8 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // memoryPath is where a member reports how much data its memory allows (package memguard).

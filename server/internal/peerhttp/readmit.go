@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // readmitPath serves two requests. A member that has lost durable state sends a POST to a running member to request

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"

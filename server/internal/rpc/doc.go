@@ -20,20 +20,20 @@
 //
 // # Files
 //
-//	conn.go       connection lifecycle: the handling of each frame, with its RFC section
-//	stream.go     one request and its response, and their windows
-//	sender.go     the queue of outgoing frames, and which goroutine writes them
-//	header.go     request validation and routing: gRPC to call.go, other requests to web.go
-//	short.go      cheap decoding of short headers, which mostly repeat the previous header
-//	call.go       a call, as its handler sees it
-//	direct.go     short calls without a handler goroutine; direct_stream.go does this for streams
-//	message.go    messages in DATA frames: length prefix, buffers and compression
-//	metadata.go   gRPC metadata in headers; status.go has the trailers
-//	pieces.go     a large response that is encoded while it is sent
-//	timeouts.go   call deadlines, and streams whose client has stopped reading
-//	pings.go      keepalive pings, bandwidth probes, and the limit on a client's ping rate
-//	goodbye.go    graceful shutdown of a connection without losing a request
-//	methods.go    service registration; server.go has the settings
+//	conn.go         connection lifecycle: the handling of each frame, with its RFC section
+//	stream.go       one request and its response, and their windows
+//	sender.go       the queue of outgoing frames, and which goroutine writes them
+//	header.go       request validation and routing: gRPC to call.go, other requests to web.go
+//	short.go        cheap decoding of short headers, which mostly repeat the previous header
+//	call.go         a call, as its handler sees it
+//	direct_call.go  short calls without a handler goroutine; direct_stream.go does this for streams
+//	message.go      messages in DATA frames: length prefix, buffers and compression
+//	metadata.go     gRPC metadata in headers; status.go has the trailers
+//	pieces.go       a large response that is encoded while it is sent
+//	timeouts.go     call deadlines, and streams whose client has stopped reading
+//	pings.go        keepalive pings, bandwidth probes, and the limit on a client's ping rate
+//	goodbye.go      graceful shutdown of a connection without losing a request
+//	methods.go      service registration; server.go has the settings
 //
 // # Resource limits
 //

@@ -67,7 +67,7 @@ type Server struct {
 	leaving bool // GracefulStop or Stop was called
 	running sync.WaitGroup
 
-	// Connections with direct calls that are ready (direct.go).
+	// Connections with direct calls that are ready (direct_call.go).
 	readyMu  sync.Mutex
 	ready    []*conn
 	anyReady atomic.Bool

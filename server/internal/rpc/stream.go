@@ -39,7 +39,7 @@ type stream struct {
 	trailer    []hpack.HeaderField
 
 	handling  bool // a handler or direct call is in progress
-	direct    bool // the call is direct, and has no goroutine (direct.go)
+	direct    bool // the call is direct, and has no goroutine (direct_call.go)
 	abandoned bool // the stream was aborted while handling was set
 	closed    bool
 	timedOut  bool // closed at the deadline; ctx is left to end with DeadlineExceeded

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/member/batching"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

@@ -4,8 +4,8 @@ package settings
 
 import (
 	"context"
-	"github.com/holdfast-db/holdfast/server/discovery"
-	"github.com/holdfast-db/holdfast/server/tracing"
+	"github.com/holdfast-db/holdfast/server/internal/discovery"
+	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/wal"
 	"log/slog"
 	"time"

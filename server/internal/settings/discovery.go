@@ -3,7 +3,7 @@ package settings
 import (
 	"context"
 
-	"github.com/holdfast-db/holdfast/server/discovery"
+	"github.com/holdfast-db/holdfast/server/internal/discovery"
 )
 
 // StartContext returns the context that cancels a Start which waits for other

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // ErrInconsistent means that this member's data differs from that of the others.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 const (

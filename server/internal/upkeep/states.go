@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // statesPause is the time between two comparisons of this member's state with that of the

@@ -3,8 +3,8 @@ package upkeep
 import (
 	"testing"
 
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // tell returns the hashes that a member remembers, at every tenth entry.

@@ -9,8 +9,8 @@
 package harness
 
 import (
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
 )
 
 // The values of [sim.Failure.Check].

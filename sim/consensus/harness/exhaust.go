@@ -9,14 +9,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
-	"github.com/holdfast-db/holdfast/internal/laboratory/suspect"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/search"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
 	"github.com/holdfast-db/holdfast/sim/internal/coroutine"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
+	"github.com/holdfast-db/holdfast/sim/laboratory/suspect"
 )
 
 // Bounds select the runs that [Exhaust] checks. Each count is a total for the cluster after [Space.Start], from 0 to 15.

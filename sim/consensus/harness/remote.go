@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
 )
 
 // This file has the parts of the harness that only a program in another language needs (docs/lab/external.md).

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/lazy"
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
 	"github.com/holdfast-db/holdfast/sim/internal/coroutine"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
 )
 
 // Run simulates and checks one run. Runs may be concurrent. The first line of a failure's text explains the failure;

@@ -18,7 +18,7 @@ import (
 // the other file's name, and the variable with the counters.
 const registration = `package %s
 
-import registry "github.com/holdfast-db/holdfast/internal/laboratory/counters"
+import registry "github.com/holdfast-db/holdfast/sim/laboratory/counters"
 
 func init() {
 	registry.Files = append(registry.Files, registry.File{Name: %q, Counts: %[3]s.Count[:], Positions: %[3]s.Pos[:]})

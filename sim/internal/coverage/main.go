@@ -16,9 +16,9 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/counters"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 	"github.com/holdfast-db/holdfast/sim/internal/corpus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/counters"
 )
 
 const home = "sim/internal/coverage"

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/counters"
+	"github.com/holdfast-db/holdfast/sim/laboratory/counters"
 )
 
 // make sim-coverage replays the corpus. This test only finds outdated exclusions sooner.

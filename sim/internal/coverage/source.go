@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/counters"
 	"github.com/holdfast-db/holdfast/sim/internal/corpus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/counters"
 )
 
 // source lists the targets in the engine's code.

@@ -1,10 +1,10 @@
 package model
 
 import (
-	"github.com/holdfast-db/holdfast/internal/testbed/authmodel"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/auth/authmodel"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // AuthHistory models users and roles. It keeps every past state, because a member may lag behind the model.

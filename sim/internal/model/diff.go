@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // DiffResult describes the first difference between a member's result and the model's, or returns "" if they agree.

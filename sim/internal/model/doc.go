@@ -3,5 +3,5 @@
 //
 // The simulator applies each committed command to a Model and compares the members'
 // results, reads and watch events with the model's. The model uses the request and result
-// types of mvcc, server/state and server/auth, but none of their logic.
+// types of mvcc, member/state and member/auth, but none of their logic.
 package model

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/mvcc/mvccmodel"
 )
 
 // Model is the expected state of a member. It extends the naive key-value store that the tests of mvcc also use
-// with leases, users and roles. It shares no logic with mvcc or server/state.
+// with leases, users and roles. It shares no logic with mvcc or member/state.
 type Model struct {
 	*mvccmodel.Store
 	Index   uint64 // the index of the entry that is being applied

@@ -3,9 +3,9 @@ package timed
 import (
 	"slices"
 
+	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
-	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // Connection is one client's connection to a member. Its requests arrive at once, and its responses take the whole

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 )
 

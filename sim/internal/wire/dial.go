@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/host"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 func (s *socket) open() bool { return s != nil && !s.closed }

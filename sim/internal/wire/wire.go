@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/member/peering"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // Process is the running member that owns an Endpoint, and the world as that member sees it.

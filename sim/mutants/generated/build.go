@@ -16,15 +16,15 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/active"
 	"github.com/holdfast-db/holdfast/internal/testbed/deterministic"
+	"github.com/holdfast-db/holdfast/sim/laboratory/active"
 )
 
 // engine lists the mutated packages, each after the packages that it imports.
 var engine = deterministic.Mutated()
 
 // drivers use the packages that precede them in engine, so their tests can kill those packages' mutants.
-var drivers = []string{"server/state", "server/replica", "internal/member/recovery"}
+var drivers = []string{"member/state", "member/replica", "member/recovery"}
 
 // overlay is a copy of some packages that contains all their mutants.
 type overlay struct {

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/active"
-	"github.com/holdfast-db/holdfast/internal/laboratory/runlimit"
+	"github.com/holdfast-db/holdfast/sim/laboratory/active"
+	"github.com/holdfast-db/holdfast/sim/laboratory/runlimit"
 )
 
 const (

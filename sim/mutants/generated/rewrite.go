@@ -12,7 +12,7 @@ import (
 
 const (
 	module        = "github.com/holdfast-db/holdfast/"
-	switchPackage = module + "internal/laboratory/active"
+	switchPackage = module + "sim/laboratory/active"
 )
 
 // rewriter finds the mutants of one file, and wraps each in a call of package active. Every line keeps its number.

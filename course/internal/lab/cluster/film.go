@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/course/service"
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 const (

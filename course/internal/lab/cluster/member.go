@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 const (

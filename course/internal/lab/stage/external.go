@@ -3,8 +3,8 @@ package stage
 import (
 	"fmt"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
 )
 
 // A call of a program in another language takes far longer than a call in Go. Such a program runs the same

@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-db/holdfast/server"
 	ourelection "github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	ourlock "github.com/holdfast-db/holdfast/server/api/v3lockpb"
-	_ "github.com/holdfast-db/holdfast/server/grpcproxy"
+	_ "github.com/holdfast-db/holdfast/server/proxy/grpcproxy"
 )
 
 func must[T any](v T, err error) T {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // flight is a message as a scenario counts it: equal messages are separate flights.

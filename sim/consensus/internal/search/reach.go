@@ -3,10 +3,10 @@ package search
 import (
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // The events that a search reports. Package harness documents them.

@@ -3,7 +3,7 @@ package search
 import (
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // state is a state of the cluster: the fields below, the state of each member, and the messages in flight in ascending

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // condition is the subject of an "expect" line. The parser has verified the syntax of its words.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // filmMax bounds each list of a film.

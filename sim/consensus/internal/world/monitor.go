@@ -1,12 +1,12 @@
 package world
 
 import (
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/internal/measure"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // Monitor runs the safety checks for a search. It is a world in which time stands still, and whose Nodes are puppets

@@ -3,11 +3,11 @@ package world
 import (
 	"io"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // network holds the links between members.

@@ -4,9 +4,9 @@ import (
 	"io"
 	"math/rand/v2"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // The part of a run that Setup.Compare records. Each life of a program costs a process.

@@ -3,7 +3,7 @@ package world
 import (
 	"reflect"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
 )
 
 // Scope implements [remote.Host].

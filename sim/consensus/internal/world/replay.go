@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // aloneRepeats is the number of further replays that must agree, which tells shared state from randomness.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/fold"
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
+	"github.com/holdfast-db/holdfast/sim/laboratory/fold"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // aboutStall makes a member that has made no progress since a time the subject of the next failure.

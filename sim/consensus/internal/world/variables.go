@@ -6,10 +6,10 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
-	"github.com/holdfast-db/holdfast/internal/laboratory/value"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
+	"github.com/holdfast-db/holdfast/sim/laboratory/value"
 )
 
 // noteChanges is the kind of a note that lists the variables which a call has changed.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
-	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
@@ -19,6 +18,7 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 	"github.com/holdfast-db/holdfast/sim/internal/schedule"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
+	"github.com/holdfast-db/holdfast/sim/laboratory/remote"
 )
 
 // The names of the checks. Package harness documents them.

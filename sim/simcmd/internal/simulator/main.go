@@ -11,7 +11,7 @@ import (
 	"runtime/debug"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/sim/simcmd"
 )
 

@@ -1,0 +1,175 @@
+package recovery
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// contact records a peer's latest Hello (its handshake message), and how the peer's history relates to this member's.
+type contact struct {
+	hello    transport.Hello
+	history  *History
+	relation Relation
+	// seen is when the Hello arrived.
+	// due is when Tick next calls handleForeignPeer for this peer. It is used only in Monitor.foreignPeers.
+	seen, due time.Duration
+}
+
+// contactURLsMax limits how many of the peer URLs in a handshake are used. Each URL may be sent a request, so the
+// limit also bounds the requests that one refused peer can cause.
+const contactURLsMax = 4
+
+func (c *contact) urls() []string {
+	urls := strings.FieldsFunc(c.hello.URLs, func(r rune) bool { return r == ',' })
+	return urls[:min(len(urls), contactURLsMax)]
+}
+
+func from(id raft.NodeID) func(contact) bool {
+	return func(c contact) bool { return c.hello.From == id }
+}
+
+// remember returns list with c added, in place of any earlier contact from the same peer. If the list already has
+// raft.MembersMax elements, its oldest element is dropped.
+func remember(list []contact, c contact) []contact {
+	if i := slices.IndexFunc(list, from(c.hello.From)); i >= 0 {
+		c.due = list[i].due
+		list[i] = c
+		return list
+	}
+	return append(list[max(0, len(list)-raft.MembersMax+1):], c)
+}
+
+// Hello returns the handshake message that this member sends to its peers, without the fields that the transport
+// fills in.
+func (m *Monitor) Hello(self Self) transport.Hello {
+	st := &self.Raft
+	return transport.Hello{
+		Cluster: m.cfg.Cluster, From: st.ID, Incarnation: st.Incarnation, Boot: m.boot, Nonce: m.nonce,
+		Term: st.Term, Durable: raft.EntryID{Index: st.Persisted}, Config: st.Config.At.Index, History: HistoryOf(st).Encode(),
+		ReadsUnsynced: true, Priority: m.cfg.LeaderPriority, ElectionMicros: uint64(m.cfg.ElectionTicks) * uint64(m.cfg.TickMicros),
+	}
+}
+
+// CheckPeer decides whether to accept a connection with a peer whose handshake has passed transport.CheckHello. It
+// returns the reason to refuse the peer, or nil to accept it. If the returned event is not nil, the driver must
+// deliver it to the replica before any of the peer's frames, and must do so even if the peer is refused.
+func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal, replica.Event) {
+	history, err := DecodeHistory(peer.History)
+	if err != nil {
+		return &transport.Refusal{Code: transport.RefusedVersion, Reason: err.Error()}, nil
+	}
+	c, report := m.compareHistory(&self, peer, history)
+	refusal := refuse(&self.Raft, &c)
+	if c.relation == Same && self.Removed(peer.From) {
+		refusal = &transport.Refusal{Code: transport.RefusedRemoved, Reason: "member " + peer.From.String() + " was removed from the cluster"}
+	}
+	if refusal == nil {
+		if i := slices.IndexFunc(m.accepted, from(peer.From)); i >= 0 && m.accepted[i].hello.Incarnation != peer.Incarnation {
+			m.changedDisk = peer.From
+		}
+		m.accepted, m.handshakeCommit = remember(m.accepted, c), max(m.handshakeCommit, report.Commit.Index)
+		report.Priority = peer.Priority
+		report.ElectionTicks = int(min(peer.ElectionMicros/uint64(m.cfg.TickMicros), math.MaxInt32))
+		report.LacksPriorities = peer.ElectionMicros == 0
+	}
+	return refusal, replica.PeerReportEvent{Report: report}
+}
+
+// compareHistory compares a peer's history with this member's, and keeps the peer in m.foreignPeers if and only if
+// the histories differ. It returns the result as a contact, together with a report on the peer for Raft. The report
+// includes the peer's commit position only if that position is meaningful in this member's log.
+func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
+	own := HistoryOf(&self.Raft)
+	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
+	report := raft.PeerReport{ID: peer.From, ReadsLineage: history != nil, ReadsUnsynced: peer.ReadsUnsynced}
+	if c.relation != Same {
+		m.foreignPeers = remember(m.foreignPeers, c)
+		return c, report
+	}
+	m.foreignPeers = slices.DeleteFunc(m.foreignPeers, from(peer.From))
+	// The relation Same alone doesn't prove that the logs have a common past: the peer may be a removed or joining
+	// member of another history. Use the peer's commit position only if a common past is proven, or if this member is
+	// new to the cluster and its configuration lists the peer.
+	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
+		report.Commit, report.RevisionFloor = history.Commit, history.RevisionFloor
+		report.Resumed, m.sawCommonHistory = history.resumedSince(own), true
+		m.reverted.committed = laterEntry(m.reverted.committed, history.Commit)
+	}
+	return c, report
+}
+
+// OtherCluster records a peer whose incoming connection transport.CheckHello has refused, either because the peer has
+// a different cluster ID or because it expected another member at this address. Tick may then request the peer's
+// member list, to learn whether the peer's cluster lists this member.
+func (m *Monitor) OtherCluster(self Self, peer transport.Hello) {
+	m.foreignPeers = remember(m.foreignPeers, contact{hello: peer, relation: Foreign, seen: self.Now})
+}
+
+// refuse returns the reason to refuse the peer c, or nil to accept it. st is this member's Raft status. The histories
+// are compared first, because this member's records of disk IDs (incarnations) and removals don't apply to a peer
+// with another history.
+func refuse(st *raft.Status, c *contact) *transport.Refusal {
+	peer := &c.hello
+	switch {
+	case c.history == nil && st.Committed.Config.Lineage != raft.Lineage{}:
+		return &transport.Refusal{Code: transport.RefusedVersion, Reason: needsUpgrade(peer.From)}
+	case c.relation == Conflict:
+		return &transport.Refusal{Code: transport.RefusedConflict, Reason: fmt.Sprintf("members %v and %v have committed different entries", st.ID, peer.From)}
+	case c.relation == Foreign:
+		return &transport.Refusal{Code: transport.RefusedLineage, Reason: fmt.Sprintf(
+			"members %v and %v hold data of different lineages (%x and %x)", st.ID, peer.From, st.Config.Config.Lineage.ID, c.history.Lineage)}
+	case st.Config.At.Index > st.Commit || peer.Config > st.Config.At.Index:
+		// Skip the check of the peer's disk ID. This member's configuration is uncommitted, or is older than the
+		// peer's and may not show that the peer has rejoined with a new disk.
+		return nil
+	}
+	if bound, _ := st.Config.Config.Find(peer.From); bound.Incarnation != 0 && bound.Incarnation != peer.Incarnation {
+		return &transport.Refusal{Code: transport.RefusedIncarnation, Reason: fmt.Sprintf(
+			"member %v is registered with a different disk; this disk may lack the member's votes and acknowledged entries", peer.From)}
+	}
+	return nil
+}
+
+func refusalCode(r Relation) transport.RefusalCode {
+	if r == Conflict {
+		return transport.RefusedConflict
+	}
+	return transport.RefusedLineage
+}
+
+// recheckAccepted removes from m.accepted, and returns, the peers that this member would now refuse. The check uses
+// each peer's last handshake, which may be outdated. So instead of refusing these peers outright, the driver
+// reconnects to them, and the new handshake decides.
+func (m *Monitor) recheckAccepted(self *Self) (refused []raft.NodeID) {
+	own := HistoryOf(&self.Raft)
+	m.accepted = slices.DeleteFunc(m.accepted, func(c contact) bool {
+		c.relation = Relate(own, c.history)
+		if refuse(&self.Raft, &c) == nil {
+			return false
+		}
+		refused = append(refused, c.hello.From)
+		return true
+	})
+	return refused
+}
+
+// Trusts reports whether a peer is known to share this member's history. Compare state hashes only with such peers. A
+// peer with another history can have a different hash although neither machine is faulty, so its hash must not help
+// to outvote a member.
+//
+// An accepted handshake alone is no proof: a peer that was empty then may since have joined another history. The
+// handshake must show a common past, or a disk that this member's configuration lists.
+func (m *Monitor) Trusts(self Self, id raft.NodeID) bool {
+	row, _ := self.Raft.Config.Config.Find(id)
+	proven := func(c contact) bool {
+		return c.hello.From == id && (c.hello.Incarnation == row.Incarnation || c.history != nil && commonPast(HistoryOf(&self.Raft), c.history))
+	}
+	return slices.ContainsFunc(m.accepted, proven) && !slices.ContainsFunc(m.foreignPeers, from(id)) && m.refusals.of(id) == nil
+}

@@ -1,0 +1,284 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// Started is the result of [Start]: an open member that has not sent a Raft message yet.
+type Started struct {
+	Replica *replica.Replica
+	// Config is the configuration with which the replica was opened. Its member and cluster IDs may differ from those
+	// passed to Start.
+	Config  replica.Config
+	Monitor *Monitor
+	// HadData is true if the member continues an existing WAL.
+	// Rejoined is true if the cluster has readmitted the member with a new WAL.
+	// Forced is true if --force-new-cluster has made it the only member of a new cluster history.
+	HadData, Rejoined, Forced bool
+	// Joined is set if this member is new and has just joined a cluster, and lists that cluster's members. This
+	// member dials them until it receives a configuration from the leader, because they may be unable to dial it.
+	Joined raft.Configuration
+	// DamagedEntries counts the damaged WAL entries found during the start, whether they were repaired or made the
+	// member rejoin.
+	DamagedEntries int
+}
+
+// starter holds the state of one call of Start.
+type starter struct {
+	host     Host
+	set      Settings
+	cfg      replica.Config
+	fs       disk.FS
+	result   Started
+	warnings []warning
+	// reopened counts the immediate retries of a failed replica.Open (see reopenedMax).
+	reopened int
+	// resumed is a message for operators if the members' disks were replaced by older copies and the cluster has
+	// resumed from this member's disk (resume.go). Otherwise it is "".
+	resumed string
+	// peersReverted is true if the previous process exited with errPeersReverted: no quorum could form, because too
+	// many peers' disks had been replaced by older copies.
+	peersReverted bool
+	// peersCommitted is the latest entry that a peer has reported as committed, to this process or the previous
+	// one.
+	peersCommitted raft.EntryID
+	// unidentified is true if the superblock was unreadable when identifyFromDisk tried to read the member's
+	// IDs.
+	unidentified bool
+	// lastForce is the content of forcedFile. leftoverForce is true if this start ignores --force-new-cluster, because
+	// the previous start had the flag too.
+	lastForce     forceRecord
+	leftoverForce bool
+}
+
+// Start determines the member's identity, repairs its disk or rejoins the cluster if necessary, and opens the
+// member. cfg holds the identity derived from the flags; data on the disk, or a running cluster, overrides that
+// identity. If only peers or an operator can resolve a problem, Start waits without a time limit.
+func Start(host Host, set Settings, cfg replica.Config) (*Started, error) {
+	s := newStarter(host, set, cfg)
+	var err error
+	if s.lastForce, err = loadForceRecord(s.fs, cfg.Dir); err != nil {
+		return nil, err
+	}
+	if err := s.recover(); err != nil {
+		return nil, err
+	}
+	// The member is open and its WAL is durable, so any rejoin is complete. Remove the saved request to rejoin.
+	if err := errors.Join(DropNote(s.fs, s.readmissionPath()), s.recordForce()); err != nil {
+		return nil, errors.Join(err, s.result.Replica.Close())
+	}
+	s.result.Config = s.cfg
+	s.result.Monitor = newMonitor(s)
+	return &s.result, nil
+}
+
+func newStarter(host Host, set Settings, cfg replica.Config) *starter {
+	cfg.Lineages, cfg.LogDir, set.Others = true, cmp.Or(cfg.LogDir, cfg.Dir), slices.Clone(set.Others)
+	return &starter{host: host, set: set, cfg: cfg, fs: cfg.FS}
+}
+
+// Restartable reports whether a member that exited with err should call Start again, which
+// then repairs the disk, rejoins, or waits and reports the reason.
+func Restartable(err error) bool { return replica.Forgetful(err) || errors.Is(err, ErrWithdrawn) }
+
+// recoveriesMax limits the repairs and rejoins in one start. More than one may be needed, because a repair can
+// uncover further damage.
+const recoveriesMax = 3
+
+// recover identifies and opens the member. If the disk has lost durable state, it repairs the disk or rejoins
+// the cluster, and then tries again.
+func (s *starter) recover() error {
+	err := s.identify()
+	s.leftoverForce = s.set.Force && s.forceIsLeftover()
+	asked := s.set.Force && !s.leftoverForce || s.isNewFailover()
+	wiped := errors.Is(err, errBootstrapped)
+	switch {
+	case err != nil && !wiped || !asked:
+	case !wiped && (s.result.HadData || s.result.Rejoined):
+		if err := s.force(); err != nil {
+			return fmt.Errorf("%s: %w", s.forcingFlag(), err)
+		}
+	case s.isNewFailover(): // before the WAL exists, because a start that finds a WAL without the record would force
+		if err := s.retryWhileDiskFull(s.recordForce); err != nil {
+			return err
+		}
+	}
+	if err == nil && s.peersReverted && !s.result.Forced {
+		err = s.awaitResume()
+	}
+	if err == nil {
+		err = s.open()
+	}
+	for recoveries := 0; recoveries < recoveriesMax && (replica.Forgetful(err) || errors.Is(err, errBootstrapped)); err = s.open() {
+		if errors.Is(err, wal.ErrFailed) {
+			return err // a sync may have failed while the WAL was closed, and a repair would sync that file again
+		}
+		if len(s.set.Others) > 0 {
+			err = s.repairOrRejoin(err)
+		} else {
+			err = s.recheckWithoutPeers(err)
+		}
+		switch {
+		case err == nil:
+			recoveries++
+		case !errors.Is(err, errReadAgain):
+			return err
+		// The disk reads differently now. The member's IDs may have been unreadable before, so read them again.
+		case s.result.HadData:
+			if err := s.identifyFromDisk(); err != nil {
+				return err
+			}
+		}
+	}
+	return err
+}
+
+// open opens the replica. If the WAL's superblock, which stores the member and cluster IDs, was unreadable earlier
+// but is readable now, open also reads those IDs and makes the checks that depend on them.
+func (s *starter) open() error {
+	err := s.retryWhileDiskFull(func() (err error) {
+		s.result.Replica, err = replica.Open(s.cfg)
+		return err
+	})
+	// ErrIdentity shows that the superblock has become readable, and holds other IDs than the flags gave. Adopt the
+	// stored IDs and try again.
+	if s.unidentified && errors.Is(err, replica.ErrIdentity) && s.reopened < reopenedMax {
+		s.reopened++
+		if err := s.identifyFromDisk(); err != nil {
+			return err
+		}
+		return s.open()
+	}
+	if err != nil || !s.unidentified {
+		return err
+	}
+	// Check whether another cluster has taken over from this disk. identifyFromDisk had to skip this check, because
+	// the disk's ID was unreadable then.
+	if err := s.holdIfSuperseded(raft.Incarnation(s.result.Replica.Recovered().Incarnation)); err != nil {
+		return errors.Join(err, s.result.Replica.Close())
+	}
+	return nil
+}
+
+// identify determines the member and cluster IDs. It takes them from an accepted request to rejoin, from the disk,
+// from a running cluster or, for a new cluster, from the flags.
+func (s *starter) identify() error {
+	empty, err := Prepare(s.fs, s.cfg.Dir, s.cfg.LogDir)
+	if err != nil {
+		return err
+	}
+	var r readmission
+	known, err := LoadNote(s.fs, s.readmissionPath(), &r)
+	s.addOthers(r.Peers)
+	switch {
+	case err != nil:
+		return err
+	case r.Accepted: // an earlier start was interrupted after the cluster had readmitted this member
+		return s.beginRejoin(r)
+	case !empty:
+		s.peersReverted, s.peersCommitted = r.PeersReverted, r.Committed
+		return s.identifyFromDisk()
+	case s.set.Existing && len(r.Peers) == 0:
+		return s.join()
+	case known && len(s.set.Others) > 0: // readmissionFile exists, so this member already belongs to a cluster
+		return fmt.Errorf("member %v %w", s.cfg.Member, errBootstrapped)
+	}
+	return s.bootstrap()
+}
+
+// Prepare completes an interrupted [Replace], and reports whether the directories are empty, as for a new
+// member. [Start] calls Prepare. A driver calls it earlier to find out whether the member needs cluster
+// discovery.
+func Prepare(fs disk.FS, dir, logDir string) (empty bool, err error) {
+	if err := errors.Join(fs.MkdirAll(dir), fs.MkdirAll(logDir)); err != nil {
+		return false, err
+	}
+	if err := completeReplacement(fs, dir, logDir); err != nil {
+		return false, fmt.Errorf("complete holdfast recover: %w", err)
+	}
+	var r readmission
+	if _, err := LoadNote(fs, path.Join(dir, readmissionFile), &r); err != nil || r.Accepted {
+		return false, err
+	}
+	if exists, err := wal.Exists(fs, logDir); err != nil || exists {
+		return false, err
+	}
+	return true, checkStray(fs, dir, logDir)
+}
+
+// checkStray is called if the WAL directory is empty. It returns an error if the data directory holds a WAL or
+// snapshots, so that a new member is not created on top of an existing member's files.
+func checkStray(fs disk.FS, dir, logDir string) error {
+	if logDir != dir {
+		inside, err := wal.Exists(fs, dir)
+		if err == nil && inside {
+			err = fmt.Errorf("--wal-dir: there is no WAL in %s, but --data-dir %s has a WAL: move super, *.wal and *.spare to the WAL directory, or omit the flag", logDir, dir)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	names, err := fs.List(path.Join(dir, replica.SnapshotDir))
+	if err != nil && !errors.Is(err, disk.ErrNotExist) {
+		return err
+	}
+	if slices.ContainsFunc(names, snapshot.IsName) {
+		return fmt.Errorf("there is no WAL in %s, but %s has snapshots: set --wal-dir if the WAL is stored elsewhere, and check that its volume is mounted. "+
+			"If the WAL is lost, save the data (holdfast salvage --without-log) and move the snapshots away",
+			logDir, path.Join(dir, replica.SnapshotDir))
+	}
+	return nil
+}
+
+// identifyFromDisk reads the member and cluster IDs from the disk. The --initial-* flags apply only to the
+// first start.
+func (s *starter) identifyFromDisk() error {
+	s.result.HadData = true
+	known, _ := wal.LastKnown(s.fs, s.cfg.LogDir)
+	s.addMembers(known)
+	id, err := wal.Identify(s.fs, s.cfg.LogDir)
+	if s.unidentified = errors.Is(err, wal.ErrAmnesiac); s.unidentified {
+		return nil // replica.Open returns a better error
+	}
+	if err != nil {
+		return err
+	}
+	if id.Cluster != s.cfg.Cluster {
+		s.cfg.Initial = raft.Configuration{} // the flags describe a different cluster
+	}
+	s.cfg.Member, s.cfg.Cluster = raft.NodeID(id.Member), id.Cluster
+	return s.holdIfSuperseded(id.Incarnation)
+}
+
+func (s *starter) addMembers(config raft.Configuration) {
+	for _, m := range config.Members {
+		s.addOthers(strings.Split(m.Address, ","))
+	}
+}
+
+// addOthers adds urls to the peer URLs that this member contacts, omitting duplicates and its own URLs. The URLs come
+// from the disk or from peers, and are needed because --initial-cluster may be outdated or missing.
+func (s *starter) addOthers(urls []string) {
+	for _, u := range urls {
+		if u != "" && !slices.Contains(s.set.URLs, u) && !slices.Contains(s.set.Others, u) {
+			s.set.Others = append(s.set.Others, u)
+		}
+	}
+}
+
+// adoptIdentity sets the IDs that a running cluster has assigned to this member, and clears the initial
+// configuration. Without a configuration the member can't campaign; it waits for the leader to send the log.
+func (s *starter) adoptIdentity(cluster, member uint64) {
+	s.cfg.Cluster, s.cfg.Member, s.cfg.Initial = cluster, raft.NodeID(member), raft.Configuration{}
+}

@@ -1,0 +1,46 @@
+package recovery
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// A peer that expects another disk makes a member without a configuration ask for a roster. Only that roster can make the member rejoin.
+func TestQuorumDecidesOnDiskOfUnconfiguredMember(t *testing.T) {
+	const cluster, own, other = 0xc1, 5, 6
+	roster := func(cluster uint64, disk raft.Incarnation) Roster {
+		return Roster{Cluster: cluster, History: &History{Disk: Disk{2, 9}, Bound: []Disk{{1, disk}, {2, 9}}}}
+	}
+	for name, tt := range map[string]struct {
+		roster         Roster
+		never, rejoins bool
+		exit           error
+	}{
+		"another disk":                    {roster: roster(cluster, other), rejoins: true},
+		"another disk, --rejoin=never":    {roster: roster(cluster, other), never: true, exit: ErrRefused},
+		"the peer lags":                   {roster: roster(cluster, own)},
+		"the peer lags, --rejoin=never":   {roster: roster(cluster, own), never: true},
+		"another cluster":                 {roster: roster(cluster+1, other)},
+		"a release that sends no history": {roster: Roster{Cluster: cluster}},
+	} {
+		m := Monitor{set: Settings{NeverRejoin: tt.never}, cfg: replica.Config{Cluster: cluster}}
+		self := Self{Raft: raft.Status{ID: 1, Incarnation: own}, Removed: func(raft.NodeID) bool { return false }}
+		m.cfg.TickMicros = 1000
+		m.CheckPeer(self, transport.Hello{From: 2, Incarnation: 9, URLs: "http://n2", History: roster(cluster, other).History.Encode()})
+		m.Tick(self)
+		self.Now += refusalTimeoutLong
+		if a := m.Tick(self); !slices.Equal(a.Ask, []string{"http://n2"}) || len(a.Events) > 0 || a.Exit != nil {
+			t.Errorf("%s: after the handshake: %+v", name, a)
+		}
+		exit := m.Confirmed(self, "http://n2", tt.roster)
+		rejoins := slices.Contains(m.Tick(self).Events, replica.Event(replica.OtherDiskEvent{}))
+		if rejoins != tt.rejoins || !errors.Is(exit, tt.exit) {
+			t.Errorf("%s: rejoins %v, exit %v", name, rejoins, exit)
+		}
+	}
+}

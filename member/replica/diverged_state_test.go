@@ -1,0 +1,49 @@
+package replica
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/raft"
+)
+
+// outvote gives a member the verdict that its state is wrong.
+func (m *member) outvote() {
+	m.queue = append(m.queue, OutvotedEvent{At: raft.EntryID{Index: 1, Term: 1}})
+	m.c.settle()
+}
+
+// A leader has applied a grant with the wrong lease ID. After its verdict, no follower's client may hear that the lease
+// is gone.
+func TestOutvotedLeaderAnswersNoLeaseRequest(t *testing.T) {
+	for _, kind := range []RequestKind{KeepAlive, TimeToLive} {
+		c := newCluster(t, 3, nil)
+		leader := c.leader()
+		follower := c.follower()
+		leader.alter = replaceInEntries(write(&state.LeaseGrantRequest{ID: 7, TTL: 60}), write(&state.LeaseGrantRequest{ID: 8, TTL: 60}))
+		follower.ask(write(&state.LeaseGrantRequest{ID: 7, TTL: 60}))
+		if reply := follower.ask(&Request{Kind: kind, Lease: 7}); reply.TTL != -1 {
+			t.Fatalf("the leader's state has the lease: %+v", reply)
+		}
+		leader.outvote()
+		if reply := follower.ask(&Request{Kind: kind, Lease: 7}); reply.Err != nil || reply.TTL < 50 {
+			t.Errorf("a request of kind %v after the verdict: %+v", kind, reply)
+		}
+	}
+}
+
+// replaceInEntries makes a member apply another command of the same size in place of a command.
+func replaceInEntries(right, wrong *Request) func(Event) Event {
+	return func(ev Event) Event {
+		entries := slices.Clone(EntriesOf(ev))
+		if len(entries) == 0 {
+			return ev
+		}
+		for i := range entries {
+			entries[i].Data = bytes.ReplaceAll(entries[i].Data, right.Body, wrong.Body)
+		}
+		return WithEntries(ev, entries)
+	}
+}
