@@ -100,7 +100,7 @@ func TestTraceOfStuckRun(t *testing.T) {
 	const trace = "lab trace my-raft first-conflict"
 	labProgram.Expect(t, trace+" --calls my-raft/raft.py", cli.ExitUsage, "has no earlier calls")
 	labProgram.Expect(t, trace+" --calls calls.jsonl", cli.ExitNo, "lines repeat earlier lines", "n1 is stuck", "times to n3: rejected {retry:1 term:3}", "n3 ends with ")
-	if text, err := os.ReadFile("calls.jsonl"); len(text) == 0 || !callsStart.Match(text) {
+	if text, err := os.ReadFile("calls.jsonl"); len(text) == 0 || !callsStart().Match(text) {
 		t.Errorf("the calls begin with %.100q (%v)", text, err)
 	}
 }

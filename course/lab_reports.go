@@ -7,13 +7,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
@@ -77,14 +78,14 @@ func isStream(name string) bool {
 }
 
 // reportStart matches the beginning of a report of either kind.
-var reportStart = lazy.Regexp(`^\s*(<\?xml[^>]*>\s*<testsuite|\{\s*"score":|$)`)
+var reportStart = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\s*(<\?xml[^>]*>\s*<testsuite|\{\s*"score":|$)`) })
 
 // checkReplaceable refuses an existing file that is no report, because a mistyped name may be that of a student's code.
 func checkReplaceable(flag, name string) error {
 	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
 		return nil // writeReport reports an unusable name
 	}
-	if text, err := os.ReadFile(name); err != nil || !reportStart.Match(text) {
+	if text, err := os.ReadFile(name); err != nil || !reportStart().Match(text) {
 		return fmt.Errorf("%s: %s exists and is not an earlier report; name another file, or delete that file", flag, name)
 	}
 	return nil

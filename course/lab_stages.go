@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -13,7 +15,6 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/explore"
 	"github.com/holdfast-db/holdfast/course/internal/lab"
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/sim"
@@ -81,11 +82,11 @@ func (g labGrade) stageScores() string {
 }
 
 // memberState begins each member's state in a message of the simulator.
-var memberState = lazy.Regexp(`(?:;|(:| [Nn]ow)) (member \d is )`)
+var memberState = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?:;|(:| [Nn]ow)) (member \d is )`) })
 
 func describeStageFailure(w io.Writer, f *lab.Result) {
 	describeFailure(w, f)
-	writeIndented(w, "", memberState.ReplaceAllString(f.Detail, "$1\n  $2"))
+	writeIndented(w, "", memberState().ReplaceAllString(f.Detail, "$1\n  $2"))
 	writeIndented(w, "\nThe steps that matter:\n", strings.Join(f.Steps, "\n"))
 	describeSequence(w, f)
 }

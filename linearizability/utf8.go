@@ -3,9 +3,9 @@ package linearizability
 import (
 	"bytes"
 	"reflect"
+	"regexp"
+	"sync"
 	"unicode/utf8"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // invalidText returns the first string in v that is not valid UTF-8. encoding/json replaces such bytes without an
@@ -31,7 +31,7 @@ func invalidText(v reflect.Value) (text string, found bool) {
 }
 
 // jsonEscape matches a surrogate pair, a lone surrogate (the group), or the start of any other escape.
-var jsonEscape = lazy.Regexp(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\.`)
+var jsonEscape = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\.`) })
 
 // loneSurrogate returns the first escape in a JSON text that encoding/json would silently decode as U+FFFD, or nil.
 func loneSurrogate(text []byte) []byte {
@@ -39,7 +39,7 @@ func loneSurrogate(text []byte) []byte {
 		return nil
 	}
 	for {
-		match := jsonEscape.FindSubmatchIndex(text)
+		match := jsonEscape().FindSubmatchIndex(text)
 		switch {
 		case match == nil:
 			return nil

@@ -7,10 +7,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
@@ -70,12 +71,12 @@ func removeInstallMarker(fs disk.FS, dir string) error {
 }
 
 // scratchName also matches the numbered scratch directories of releases that wrote no marker.
-var scratchName = lazy.Regexp(`^import-(copy|\d+)\.tmp$`)
+var scratchName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^import-(copy|\d+)\.tmp$`) })
 
 func removeScratch(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if scratchName.MatchString(e.Name()) {
+		if scratchName().MatchString(e.Name()) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
 		}
 	}

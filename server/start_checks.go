@@ -73,7 +73,7 @@ func (s *Server) checkInstalled(hasWAL bool) error {
 	}
 	var leftovers []string
 	for _, name := range names {
-		if name == installMarkerFile || scratchName.MatchString(name) {
+		if name == installMarkerFile || scratchName().MatchString(name) {
 			leftovers = append(leftovers, shellPath(filepath.Join(dir, name)))
 		}
 	}

@@ -2,10 +2,11 @@ package sim
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
@@ -13,7 +14,7 @@ import (
 // The functions in this file tell the author of a scenario what a mistyped word should have been.
 
 // drawnMember matches a member as the explorer and the messages write it.
-var drawnMember = lazy.Regexp(`^[nN]([1-9][0-9]*)$`)
+var drawnMember = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[nN]([1-9][0-9]*)$`) })
 
 // unknownName returns the first of a statement's names for members that no name step has defined, or "".
 func (w *World) unknownName(st *statement) string {
@@ -29,7 +30,7 @@ func (w *World) unknownName(st *statement) string {
 // scenarios may have one in a step that tolerates a missing member.
 func (w *World) nameHint(st *statement) string {
 	name := w.unknownName(st)
-	if m := drawnMember.FindStringSubmatch(name); m != nil {
+	if m := drawnMember().FindStringSubmatch(name); m != nil {
 		return fmt.Sprintf("; write a member as its number: %s, not %s", m[1], name)
 	}
 	known := append([]string{leaderName}, st.defined...)

@@ -3,18 +3,19 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
 	"github.com/holdfast-db/holdfast/sim/internal/measure"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // windowName is the form of the names of windows and regions.
-var windowName = lazy.Regexp(`^[A-Za-z][A-Za-z0-9_-]*$`)
+var windowName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`) })
 
 // declaredWindow is a window as the parser knows it; ended is a line, or 0.
 type declaredWindow struct {
@@ -84,7 +85,7 @@ type windowStep struct {
 
 func (e *experiment) beginWindow(t *tokens) (step, error) {
 	switch name := t.Peek(); {
-	case !windowName.MatchString(name):
+	case !windowName().MatchString(name):
 		return nil, t.Want("a name of letters, digits and dashes (measure outage)")
 	case slices.Contains([]string{WholeRun, "on", "by", "log"}, name):
 		return nil, t.Fail("%q has another meaning where windows are named; choose another name", name)
@@ -140,7 +141,7 @@ func (e *experiment) figureExpectation(t *tokens) (_ step, err error) {
 		return nil, at.Fail("%s needs probes; remove \"probe off\" from line %d", d.figure.Name, e.given["probe"].Line)
 	}
 	e.expectsOutages = e.expectsOutages || probed
-	if windowName.MatchString(t.Peek()) && t.Peek() != "on" {
+	if windowName().MatchString(t.Peek()) && t.Peek() != "on" {
 		if err := e.checkWindow(t.Place(), t.Peek()); err != nil {
 			return nil, err
 		}

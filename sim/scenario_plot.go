@@ -48,7 +48,7 @@ func (s *Scenario) readPlot(t *tokens) error {
 		return t.WantOf("a kind of plot", []string{string(PlotDistribution), string(PlotMedians), string(PlotTimeline), string(PlotLatency)})
 	}
 	if p.Kind != PlotTimeline {
-		if word := t.Peek(); windowName.MatchString(word) && word != "by" && word != "log" {
+		if word := t.Peek(); windowName().MatchString(word) && word != "by" && word != "log" {
 			p.windowAt, p.Window = t.Place(), word
 			t.Next()
 		}

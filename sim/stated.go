@@ -99,7 +99,7 @@ func (s *stated) readElection(t *tokens) (err error) {
 func (s *stated) readRegion(t *tokens) error {
 	r := region{name: t.Peek(), at: t.Place()}
 	switch i := s.regionNamed(r.name); {
-	case !windowName.MatchString(r.name):
+	case !windowName().MatchString(r.name):
 		return t.Want("a name of letters, digits and dashes (region east 1 2)")
 	case i >= 0:
 		return t.Fail("line %d already declares the region %s; list all of its members there", s.regions[i].at.Line, r.name)
@@ -125,10 +125,10 @@ func (s *stated) readRegion(t *tokens) error {
 // readRoundTrip reads what follows "rtt": two regions or none, and a duration.
 func (s *stated) readRoundTrip(t *tokens) (err error) {
 	trip, start := roundTrip{line: t.LineNumber}, t.Place()
-	named := windowName.MatchString(t.Peek())
+	named := windowName().MatchString(t.Peek())
 	if named {
 		trip.between[0], _ = t.Word("")
-		if !windowName.MatchString(t.Peek()) {
+		if !windowName().MatchString(t.Peek()) {
 			return t.Want("a second region (rtt east west 70ms)")
 		}
 		trip.between[1], _ = t.Word("")

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	lin "github.com/holdfast-db/holdfast/linearizability"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // requestTimeout is how long a writer waits for an answer. A write without one by then stays ambiguous for ever.
@@ -42,7 +42,7 @@ type writer struct {
 }
 
 // address matches the part of an error text that differs between members.
-var address = lazy.Regexp(`\d+(\.\d+){3}:\d+`)
+var address = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\d+(\.\d+){3}:\d+`) })
 
 // Tally counts operations by their outcome.
 type Tally struct {
@@ -82,7 +82,7 @@ func (w *writer) run(ctx context.Context) {
 			w.out = append(w.out, op)
 		}
 		if op.Response.Outcome != lin.OK {
-			w.errors[address.ReplaceAllString(op.Response.Error, "…")]++
+			w.errors[address().ReplaceAllString(op.Response.Error, "…")]++
 			w.target = w.clients.drawTarget(w.random)
 			pause(ctx, afterError)
 		}

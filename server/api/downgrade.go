@@ -2,18 +2,20 @@ package api
 
 import (
 	"context"
+	"regexp"
+	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // targetVersion matches what etcd accepts as a version: 3.6, 3.6.0 or
 // 3.6.0-rc.1+build.
-var targetVersion = lazy.Regexp(`^[0-9]+\.[0-9]+(\.[0-9]+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?)?$`)
+var targetVersion = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[0-9]+\.[0-9]+(\.[0-9]+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?)?$`)
+})
 
 // clusterRelease is ClusterVersion as Downgrade writes it.
 const clusterRelease = "3.7"
@@ -25,7 +27,7 @@ var errUnknownMethod = status.Error(codes.Unknown, "etcdserver: unknown method")
 func (s *Service) Downgrade(ctx context.Context, r *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
 	switch r.Action {
 	case pb.DowngradeRequest_VALIDATE, pb.DowngradeRequest_ENABLE:
-		if !targetVersion.MatchString(r.Version) {
+		if !targetVersion().MatchString(r.Version) {
 			return nil, rpctypes.ErrGRPCWrongDowngradeVersionFormat
 		}
 		return nil, rpctypes.ErrGRPCInvalidDowngradeTargetVersion

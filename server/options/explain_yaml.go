@@ -3,39 +3,43 @@ package options
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
-// causes are mistakes that the YAML parser reports in words of its own, or some
-// lines later.
-var causes = []struct {
-	line *lazy.Pattern
+type cause struct {
+	line *regexp.Regexp
 	why  string
-}{
-	{lazy.Regexp(`^\s*(export\s+)?ETCD_\w+=`), "this is a list of environment variables, not a configuration file: load it into the environment (systemd: EnvironmentFile=)"},
-	{lazy.Regexp("^\\s*```"), "a code fence is not part of the file: remove the line"},
-	{lazy.Regexp(`\{\{.*\}\}|^\s*\{%`), "a template placeholder was not substituted"},
-	{lazy.Regexp(`^ *` + "\t" + `\s*[\w-]+:`), "tabs and spaces are mixed in the indentation: use spaces"},
-	{lazy.Regexp(`^\s*[\w-]+：`), `write the colon as ":"`},
-	{lazy.Regexp(`^\s*[\w-]+:(/[^/]|[^\s/])`), "a space is missing after the colon"},
-	{lazy.Regexp(`^\s*--?[a-z-]+([= ]|$)`), `this is a flag; in a file, write "key: value"`},
-	{lazy.Regexp(`^\s*[\w-]+\s*=`), `write "key: value", with a colon`},
-	{lazy.Regexp(`^\s*[\w-]+:\s+("[^"]*|'[^']*)$`), "the quotation mark is not closed"},
-	{lazy.Regexp(`^\s*[\w-]+:\s+[^"'\s#][^"'#]*:\s`), "the value must be quoted, because it contains a colon and a space"},
-	{lazy.Regexp("^\\s*[\\w-]+:\\s+[@`%&*!|>]"), "the value must be quoted, because of its first character"},
+}
+
+// causes returns mistakes that the YAML parser reports in words of its own, or some
+// lines later.
+func causes() []cause {
+	return []cause{
+		{regexp.MustCompile(`^\s*(export\s+)?ETCD_\w+=`), "this is a list of environment variables, not a configuration file: load it into the environment (systemd: EnvironmentFile=)"},
+		{regexp.MustCompile("^\\s*```"), "a code fence is not part of the file: remove the line"},
+		{regexp.MustCompile(`\{\{.*\}\}|^\s*\{%`), "a template placeholder was not substituted"},
+		{regexp.MustCompile(`^ *` + "\t" + `\s*[\w-]+:`), "tabs and spaces are mixed in the indentation: use spaces"},
+		{regexp.MustCompile(`^\s*[\w-]+：`), `write the colon as ":"`},
+		{regexp.MustCompile(`^\s*[\w-]+:(/[^/]|[^\s/])`), "a space is missing after the colon"},
+		{regexp.MustCompile(`^\s*--?[a-z-]+([= ]|$)`), `this is a flag; in a file, write "key: value"`},
+		{regexp.MustCompile(`^\s*[\w-]+\s*=`), `write "key: value", with a colon`},
+		{regexp.MustCompile(`^\s*[\w-]+:\s+("[^"]*|'[^']*)$`), "the quotation mark is not closed"},
+		{regexp.MustCompile(`^\s*[\w-]+:\s+[^"'\s#][^"'#]*:\s`), "the value must be quoted, because it contains a colon and a space"},
+		{regexp.MustCompile("^\\s*[\\w-]+:\\s+[@`%&*!|>]"), "the value must be quoted, because of its first character"},
+	}
 }
 
 // unmarshalLine is one of several mistakes in the parser's second form of an error.
-var unmarshalLine = lazy.Regexp(`\n  (line \d+: .*)`)
+var unmarshalLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\n  (line \d+: .*)`) })
 
 // explainYAML says which line is to blame for a parser's error, and why if that is
 // known.
 func explainYAML(text string, err error) error {
 	message := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "error converting YAML to JSON: "), "yaml: ")
-	if parts := unmarshalLine.FindAllStringSubmatch(message, -1); parts != nil {
+	if parts := unmarshalLine().FindAllStringSubmatch(message, -1); parts != nil {
 		var all []string
 		for _, p := range parts {
 			all = append(all, p[1])
@@ -47,7 +51,7 @@ func explainYAML(text string, err error) error {
 	}
 	lines := strings.Split(text, "\n")
 	at, message := blamedLine(lines, message)
-	for _, c := range causes {
+	for _, c := range causes() {
 		for i := at; i >= max(0, at-1); i-- {
 			if c.line.MatchString(lines[i]) {
 				return fmt.Errorf("line %d: %s: %q", i+1, c.why, shown(lines[i]))
@@ -61,15 +65,15 @@ func explainYAML(text string, err error) error {
 }
 
 // mayHavePassword also matches the discovery user, which can be written as USER:PASSWORD.
-var mayHavePassword = lazy.Regexp(`(?i)passw|username|discovery.user`)
+var mayHavePassword = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)passw|username|discovery.user`) })
 
-var numbered = lazy.Regexp(`^line (\d+): `)
+var numbered = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^line (\d+): `) })
 
 // blamedLine returns the index of the line that the parser's message is about, and the
 // message without it.
 func blamedLine(lines []string, message string) (int, string) {
 	at := 0 // the parser leaves the first line out
-	if m := numbered.FindStringSubmatch(message); m != nil {
+	if m := numbered().FindStringSubmatch(message); m != nil {
 		at, _ = strconv.Atoi(m[1]) // a number by the expression
 		message = message[len(m[0]):]
 		if !strings.Contains(message, "did not find expected") {
@@ -79,7 +83,7 @@ func blamedLine(lines []string, message string) (int, string) {
 	at = min(at, len(lines)-1)
 	if strings.Contains(message, "unexpected end of stream") { // a quotation mark that is never closed
 		for i, line := range lines {
-			if openQuote.MatchString(line) {
+			if openQuote().MatchString(line) {
 				return i, message
 			}
 		}
@@ -92,7 +96,7 @@ func blamedLine(lines []string, message string) (int, string) {
 	return at, message
 }
 
-var openQuote = lazy.Regexp(`:\s+("[^"]*|'[^']*)$`)
+var openQuote = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`:\s+("[^"]*|'[^']*)$`) })
 
 // shown returns a line for a message, without its value if that may be a password.
 func shown(line string) string {
@@ -101,7 +105,7 @@ func shown(line string) string {
 	if strings.HasPrefix(line, "--") {
 		separators += " "
 	}
-	if i := strings.IndexAny(line, separators); i >= 0 && mayHavePassword.MatchString(line) {
+	if i := strings.IndexAny(line, separators); i >= 0 && mayHavePassword().MatchString(line) {
 		return line[:i+1] + "…"
 	}
 	return line

@@ -2,10 +2,11 @@ package options
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
@@ -61,13 +62,17 @@ func withoutComment(line string) string {
 const oddSpaces = "\u00a0\u1680\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff"
 
 // keyLine splits a line with a key into indentation, key, colon and value.
-var keyLine = lazy.Regexp(`^([ \t` + oddSpaces + `]*)([\w.-]+|"[\w.-]+"|'[\w.-]+')([ \t` + oddSpaces + `]*:)([ \t` + oddSpaces + `]+)(.*?)([ \t` + oddSpaces + `]*)$`)
+var keyLine = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([ \t` + oddSpaces + `]*)([\w.-]+|"[\w.-]+"|'[\w.-]+')([ \t` + oddSpaces + `]*:)([ \t` + oddSpaces + `]+)(.*?)([ \t` + oddSpaces + `]*)$`)
+})
 
 var (
-	indentation = lazy.Regexp(`^[ \t` + oddSpaces + `]*`)
-	oddSpace    = lazy.Regexp(`[` + oddSpaces + `]`)
+	indentation = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[ \t` + oddSpaces + `]*`) })
+	oddSpace    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[` + oddSpaces + `]`) })
 	// quoted is a value between the quotation marks of a text processor.
-	quoted = lazy.Regexp(`^(?:[“”„«]([^“”„«»"\\]*)[“”»]|[‘’‚]([^‘’‚"\\]*)[‘’])([ \t]+#.*)?$`)
+	quoted = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(?:[“”„«]([^“”„«»"\\]*)[“”»]|[‘’‚]([^‘’‚"\\]*)[‘’])([ \t]+#.*)?$`)
+	})
 )
 
 // tidy replaces odd spaces around a key and its value, and typographic quotation
@@ -76,16 +81,16 @@ func tidy(line string) string {
 	if strings.IndexFunc(line, func(r rune) bool { return r >= utf8.RuneSelf }) < 0 {
 		return line
 	}
-	parts := keyLine.FindStringSubmatch(line)
+	parts := keyLine().FindStringSubmatch(line)
 	if parts == nil {
-		indent := indentation.FindString(line)
-		return oddSpace.ReplaceAllString(indent, " ") + line[len(indent):]
+		indent := indentation().FindString(line)
+		return oddSpace().ReplaceAllString(indent, " ") + line[len(indent):]
 	}
 	value := parts[5]
-	if m := quoted.FindStringSubmatch(value); m != nil {
+	if m := quoted().FindStringSubmatch(value); m != nil {
 		value = `"` + m[1] + m[2] + `"` + m[3]
 	}
-	return oddSpace.ReplaceAllString(parts[1], " ") + parts[2] + ": " + value
+	return oddSpace().ReplaceAllString(parts[1], " ") + parts[2] + ": " + value
 }
 
 // dropFence empties the lines of a code fence around the whole file.

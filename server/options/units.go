@@ -3,10 +3,10 @@ package options
 import (
 	"fmt"
 	"math/big"
+	"regexp"
 	"strings"
+	"sync"
 	"time"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // unit is what a numeric option counts.
@@ -61,7 +61,7 @@ func (r *row) isNumber() bool {
 }
 
 // quantity is a number with a suffix. A comma may separate thousands or decimals, so such a number isn't converted.
-var quantity = lazy.Regexp(`^(\d{1,20}(?:\.\d{1,20})?)[\s\p{Zs}]*([A-Za-z%]+)$`)
+var quantity = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d{1,20}(?:\.\d{1,20})?)[\s\p{Zs}]*([A-Za-z%]+)$`) })
 
 // explain names the unit, and the number that stands for text if there is one.
 func (u unit) explain(text string) string {
@@ -80,7 +80,7 @@ func (u unit) convert(text string) []string {
 	if d, err := time.ParseDuration(text); err == nil && u.duration > 0 && d >= 0 && d%u.duration == 0 {
 		return []string{fmt.Sprint(int64(d / u.duration))}
 	}
-	parts := quantity.FindStringSubmatch(text)
+	parts := quantity().FindStringSubmatch(text)
 	if parts == nil {
 		return nil
 	}
@@ -101,14 +101,14 @@ var timeSuffixes = map[string]time.Duration{
 	"h": time.Hour, "d": 24 * time.Hour, "y": 365 * 24 * time.Hour, "years": 365 * 24 * time.Hour,
 }
 
-var sizeSuffix = lazy.Regexp(`^([kmgt])(i?)b?$`)
+var sizeSuffix = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^([kmgt])(i?)b?$`) })
 
 // convertSize returns both readings of a suffix such as GB, which people use for powers of 1000 and of 1024.
 func (u unit) convertSize(amount *big.Rat, suffix string) []string {
 	if suffix == "b" || suffix == "bytes" {
 		return whole(amount, 1, u.bytes, "")
 	}
-	parts := sizeSuffix.FindStringSubmatch(suffix)
+	parts := sizeSuffix().FindStringSubmatch(suffix)
 	if parts == nil {
 		return nil
 	}

@@ -3,10 +3,11 @@ package sweep
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
@@ -139,11 +140,13 @@ func (g *Grid) label(p Point, except string) string {
 }
 
 // commentedParam matches a "param" line whose comment is short enough for an axis or a legend.
-var commentedParam = lazy.Regexp(`(?m)^[ \t]*param[ \t]+(\w+).*?[ \t]#[ \t]*(\S.{0,39}?)[ \t\r]*$`)
+var commentedParam = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^[ \t]*param[ \t]+(\w+).*?[ \t]#[ \t]*(\S.{0,39}?)[ \t\r]*$`)
+})
 
 func paramComments(text string) map[string]string {
 	comments := map[string]string{}
-	for _, m := range commentedParam.FindAllStringSubmatch(text, -1) {
+	for _, m := range commentedParam().FindAllStringSubmatch(text, -1) {
 		comments[m[1]] = m[2]
 	}
 	return comments

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
@@ -51,8 +52,10 @@ func seconds(s float64) time.Duration { return time.Duration(min(s, 1e6) * float
 
 var (
 	// sampleLine matches a sample in Prometheus's text format: name, optional labels, value and optional timestamp.
-	sampleLine = lazy.Regexp(`^` + syncMetric + `_(bucket|sum|count)(\{.*\})?\s+(\S+)(\s+\S+)?$`)
-	boundLabel = lazy.Regexp(`[{,]\s*le="([^"]*)"`)
+	sampleLine = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^` + syncMetric + `_(bucket|sum|count)(\{.*\})?\s+(\S+)(\s+\S+)?$`)
+	})
+	boundLabel = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[{,]\s*le="([^"]*)"`) })
 )
 
 // ReadHistogram reads the WAL syncs from one member's /metrics page.
@@ -92,7 +95,7 @@ func (h *Histogram) add(line string) error {
 	}
 	invalid := fmt.Errorf("%.100q is not a valid sample; save the page again", line)
 	repeated := fmt.Errorf("%s occurs twice; use the page of a single member", syncMetric)
-	found := sampleLine.FindStringSubmatch(line)
+	found := sampleLine().FindStringSubmatch(line)
 	if found == nil {
 		return invalid
 	}
@@ -107,7 +110,7 @@ func (h *Histogram) add(line string) error {
 		*total = value
 		return nil
 	}
-	label := boundLabel.FindStringSubmatch(found[2])
+	label := boundLabel().FindStringSubmatch(found[2])
 	if label == nil {
 		return invalid
 	}

@@ -3,11 +3,11 @@ package explore
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // The user's actions become part of the scenario's text, so the text that the page saves is the
@@ -37,7 +37,7 @@ const savedFile = "scenario.txt"
 // freeMax bounds how long a cluster runs without a script, µs. An action simulates all of that time again, unless Prepare has done so.
 const freeMax = 60_000_000
 
-var actLine = lazy.Regexp(`^at ([0-9]+(?:\.[0-9]+)?) [^\r\n]+$`)
+var actLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^at ([0-9]+(?:\.[0-9]+)?) [^\r\n]+$`) })
 
 // withActs appends the user's actions to a scenario. The script of the scenario stops at the first action.
 func (q *Request) withActs(text string) (string, error) {
@@ -46,7 +46,7 @@ func (q *Request) withActs(text string) (string, error) {
 	}
 	branch := "0"
 	for _, line := range slices.Backward(q.Acts) {
-		m := actLine.FindStringSubmatch(line)
+		m := actLine().FindStringSubmatch(line)
 		if m == nil {
 			return "", fmt.Errorf("invalid action %q; write a time and a step, as in \"at 1.5 crash 2\"", line)
 		}

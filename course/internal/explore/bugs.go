@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
@@ -38,11 +38,11 @@ func newBugs(sources *rebuild.Tree) *bugs {
 }
 
 // bugName matches the ID of a mutant, which becomes a part of a path.
-var bugName = lazy.Regexp(`^[0-9]{1,4}[a-z]{0,2}$`)
+var bugName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9]{1,4}[a-z]{0,2}$`) })
 
 // checkBug returns an error if sim/mutants can't be asked for the mutant.
 func checkBug(bug string) error {
-	if !bugName.MatchString(bug) {
+	if !bugName().MatchString(bug) {
 		return fmt.Errorf("%q is not a mutant ID", bug)
 	}
 	return rebuild.NeedGo("the bug hunt")

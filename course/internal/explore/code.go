@@ -5,12 +5,14 @@ package explore
 import (
 	"io/fs"
 	"net/http"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"regexp"
+	"sync"
 )
 
 // sourceFile matches the files that an explanation may cite.
-var sourceFile = lazy.Regexp(`^(raft|wal|mvcc|snapshot|member/replica)/[a-z0-9_]+\.go$`)
+var sourceFile = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(raft|wal|mvcc|snapshot|member/replica)/[a-z0-9_]+\.go$`)
+})
 
 // code serves a file of the embedded sources.
 func (s *Server) code(w http.ResponseWriter, r *http.Request) {
@@ -19,7 +21,7 @@ func (s *Server) code(w http.ResponseWriter, r *http.Request) {
 	if s.solution != nil && s.solution.Changed[file] != nil {
 		text, err = s.solution.Changed[file], nil
 	}
-	if err != nil || !sourceFile.MatchString(file) {
+	if err != nil || !sourceFile().MatchString(file) {
 		http.Error(w, file+" is not a source file of raft, wal, mvcc, snapshot or member/replica", http.StatusNotFound)
 		return
 	}

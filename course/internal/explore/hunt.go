@@ -44,7 +44,7 @@ func (b *bugs) quarries() (list []quarry, err error) {
 		if err := json.Unmarshal(lines.Bytes(), &q); err != nil {
 			return nil, err
 		}
-		if q.Check != "" && q.Verdict != "test" && q.Seeds > 0 && q.Seeds <= soon && bugName.MatchString(q.Bug) {
+		if q.Check != "" && q.Verdict != "test" && q.Seeds > 0 && q.Seeds <= soon && bugName().MatchString(q.Bug) {
 			list = append(list, q)
 		}
 	}

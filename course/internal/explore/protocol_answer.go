@@ -2,10 +2,11 @@ package explore
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 )
@@ -36,7 +37,7 @@ func (a *Answer) describe(r *sim.Result) {
 }
 
 // manualStep matches the verb, the sender and the member of a step in a search's counterexample.
-var manualStep = lazy.Regexp(`^step (\w+) +(?:(\d)>)?(\d)`)
+var manualStep = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^step (\w+) +(?:(\d)>)?(\d)`) })
 
 var stepPhrases = map[string]string{
 	"campaign": "times out", "tick": "advances its clock", "sync": "completes a sync", "crash": "loses power and restarts",
@@ -56,7 +57,7 @@ func narrateSteps(film *sim.Film) {
 	for _, n := range film.Notes {
 		if n.Kind == sim.NoteStep {
 			endStep(n.At)
-			step, effects = manualStep.FindStringSubmatch(n.Text), ""
+			step, effects = manualStep().FindStringSubmatch(n.Text), ""
 		} else if role, ok := strings.CutPrefix(n.What, "became "); ok {
 			effects = fmt.Sprintf(" n%d is now a %s in term %d.", n.Node, role, n.Term)
 		}

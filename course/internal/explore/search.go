@@ -5,10 +5,11 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 	"github.com/holdfast-db/holdfast/sim/consensus/shortraft"
@@ -34,8 +35,8 @@ var (
 		Summary: "A search tries every order of timeouts and messages, and finds Figure 8 once the commit rule is removed.",
 	}
 
-	narrationLine = lazy.Regexp(`(?m)^(claim|tell|question|highlight|wrong) .*\n`)
-	stepLine      = lazy.Regexp(`(?m)^step [\w> ]*\w`)
+	narrationLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^(claim|tell|question|highlight|wrong) .*\n`) })
+	stepLine      = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^step [\w> ]*\w`) })
 )
 
 // Searched is the result of the lesson's search within Request.States.
@@ -57,7 +58,7 @@ func playSearchLesson(q *Request) (*Answer, error) {
 		text = strings.Replace(text, "CommitRule 1", "CommitRule 0", 1)
 	}
 	if q.States != 0 {
-		return search(narrationLine.ReplaceAllString(text, ""), q.States)
+		return search(narrationLine().ReplaceAllString(text, ""), q.States)
 	}
 	a := &Answer{
 		Title: searchTale.Title, Lesson: searchTale.Lesson, Rule: &searchRule, Bug: q.Bug, Text: cmp.Or(q.Text, text),
@@ -96,7 +97,7 @@ func search(start string, budget int) (*Answer, error) {
 // continued returns the counterexample with its narration and its consequences, if lossText begins with the steps that
 // the search has found. The check of Raft's invariants would end that run at the commit, before anything is lost.
 func continued(start string, v *harness.Verdict) string {
-	found, told := stepLine.FindAllString(strings.Join(v.Steps, "\n"), -1), stepLine.FindAllString(lossText, -1)
+	found, told := stepLine().FindAllString(strings.Join(v.Steps, "\n"), -1), stepLine().FindAllString(lossText, -1)
 	if len(found) == 0 || !slices.Equal(found, told[:min(len(found), len(told))]) {
 		return v.Scenario
 	}

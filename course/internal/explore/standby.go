@@ -72,7 +72,7 @@ func (a *Answer) Abridge() {
 // standbyTimes lists the times for suspended runs, the latest first. The next action often follows the last one closely.
 func (q *Request) standbyTimes() (times []int64) {
 	if len(q.Acts) > 0 {
-		seconds, _ := strconv.ParseFloat(actLine.FindStringSubmatch(q.Acts[len(q.Acts)-1])[1], 64) // withActs has checked the syntax
+		seconds, _ := strconv.ParseFloat(actLine().FindStringSubmatch(q.Acts[len(q.Acts)-1])[1], 64) // withActs has checked the syntax
 		if t := int64(math.Round(seconds*1e6)) - 1; t > max(standbyEvery, q.Until-standbyEvery) {
 			times = append(times, t)
 		}

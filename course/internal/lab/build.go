@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 	"github.com/holdfast-db/holdfast/sim/laboratory/external"
@@ -144,12 +143,12 @@ func (w *Workspace) explain(err error) error {
 	return &CompileError{strings.Join(lines, "\n")}
 }
 
-var position = lazy.Regexp(`^(?:.*?[/\\\t])??(\w+)[/\\]([\w.-]+\.go:\d+)(.*)`)
+var position = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?:.*?[/\\\t])??(\w+)[/\\]([\w.-]+\.go:\d+)(.*)`) })
 
 // locate translates the position that begins a line of a compiler message or stack trace into the workspace. place is
 // empty unless the position is in the lab's package.
 func (w *Workspace) locate(line string) (place, rest string) {
-	m := position.FindStringSubmatch(line)
+	m := position().FindStringSubmatch(line)
 	if m != nil && w.OwnRaft != nil && m[1] == Raft.Package {
 		return w.OwnRaft.locate(line)
 	}

@@ -2,10 +2,10 @@ package lab
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // The simulator's messages are written for Holdfast's developers. This file replaces each with one sentence about the harm.
@@ -121,14 +121,14 @@ var panicHarms = []harm{
 }
 
 var (
-	failedStep = lazy.Regexp(`^line (\d+), "([^"]*)": `)
+	failedStep = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^line (\d+), "([^"]*)": `) })
 	// raftInvariant matches the errors of raft.CheckState and raft.CheckStep, up to their dump of the member's state.
-	raftInvariant = lazy.Regexp(`invariant violated: ([^:]*)`)
+	raftInvariant = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`invariant violated: ([^:]*)`) })
 )
 
 // explain fills in the Reason of a failed run from its Detail, and corrects the verdict of an unsafe panic.
 func (r *Result) explain() {
-	step, rule := failedStep.FindStringSubmatch(r.Detail), raftInvariant.FindStringSubmatch(r.Detail)
+	step, rule := failedStep().FindStringSubmatch(r.Detail), raftInvariant().FindStringSubmatch(r.Detail)
 	switch known := harmOf(invariantHarms, r.Invariant); {
 	case known != "":
 		r.Reason = known

@@ -6,9 +6,9 @@ import (
 	"io/fs"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/cluster"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/laboratory/external"
@@ -50,7 +50,9 @@ func serviceChecks() (list []Check) {
 }
 
 // serviceMethods matches the names of package service that are written differently in other languages.
-var serviceMethods = lazy.Regexp("`(Begin|Receive|Refused|Timeout|Send|Query|SetTimer|Now|Finish|FinishUnknown|Apply|Snapshot|Restore|Index|Time|ID|Members)`")
+var serviceMethods = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile("`(Begin|Receive|Refused|Timeout|Send|Query|SetTimer|Now|Finish|FinishUnknown|Apply|Snapshot|Restore|Index|Time|ID|Members)`")
+})
 
 func serviceHandout(language string) string {
 	text := embedded("handouts/lab-service.md")
@@ -61,7 +63,7 @@ func serviceHandout(language string) string {
 		start = "Write a program that follows `" + SpecificationFile + "`, and say in `protocol.json` how to build and run the program."
 		limit = "10 minutes of CPU time"
 		names := strings.NewReplacer("SetTimer", "set_timer", "FinishUnknown", "finish_unknown")
-		text = serviceMethods.ReplaceAllStringFunc(text, func(name string) string { return strings.ToLower(names.Replace(name)) })
+		text = serviceMethods().ReplaceAllStringFunc(text, func(name string) string { return strings.ToLower(names.Replace(name)) })
 	}
 	if language == "python" {
 		start = "Start from the empty methods in `service.py`. `host.py` has the methods of a client's host, and talks to the grader."

@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
@@ -55,12 +55,14 @@ func (b *Build) aborted(c Check, a *rebuild.Aborted) Result {
 }
 
 // studentFunction matches a stack's line with a function of a lab with stages.
-var studentFunction = lazy.Regexp(`(?m)^` + regexp.QuoteMeta(checkout.ModulePath) + `/(?:\S+/)?my\w+\.(\S+)\(`)
+var studentFunction = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(checkout.ModulePath) + `/(?:\S+/)?my\w+\.(\S+)\(`)
+})
 
 // outermostCall returns the student's function that the grader had called, or "".
 func outermostCall(stacks string) string {
 	for goroutine := range strings.SplitSeq(stacks, "\n\n") {
-		if calls := studentFunction.FindAllStringSubmatch(goroutine, -1); calls != nil {
+		if calls := studentFunction().FindAllStringSubmatch(goroutine, -1); calls != nil {
 			return strings.NewReplacer("(*", "", ")", "").Replace(calls[len(calls)-1][1])
 		}
 	}

@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -144,7 +145,7 @@ type hostList struct {
 	given bool // the names are no longer the default
 }
 
-var hostName = lazy.Regexp(`^(\*\.)?[\w-]+(\.[\w-]+)*$`)
+var hostName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\*\.)?[\w-]+(\.[\w-]+)*$`) })
 
 func (h *hostList) Type() string   { return "string" }
 func (h *hostList) String() string { return strings.Join(h.names, ",") }
@@ -156,7 +157,7 @@ func (h *hostList) Set(text string) error {
 	for name := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
 		if ip := net.ParseIP(name); ip != nil {
 			name = ip.String()
-		} else if name = strings.TrimSuffix(name, "."); !hostName.MatchString(name) {
+		} else if name = strings.TrimSuffix(name, "."); !hostName().MatchString(name) {
 			return fmt.Errorf("%q is neither a host name nor an IP address: omit any scheme, port and brackets", name)
 		}
 		h.names = append(h.names, name)

@@ -6,9 +6,10 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
+	"regexp"
 	"strconv"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/health/capacity"
@@ -16,12 +17,12 @@ import (
 )
 
 var (
-	memoryLimitLine = lazy.Regexp(`(?m)^holdfast_memory_limit_bytes (\S+)$`)
-	quotaLine       = lazy.Regexp(`(?m)^etcd_server_quota_backend_bytes (\S+)$`)
+	memoryLimitLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^holdfast_memory_limit_bytes (\S+)$`) })
+	quotaLine       = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^etcd_server_quota_backend_bytes (\S+)$`) })
 )
 
 // ownGauge returns a value from the metrics of the member whose settings are examined, or 0.
-func (d *doctor) ownGauge(line *lazy.Pattern) int64 {
+func (d *doctor) ownGauge(line *regexp.Regexp) int64 {
 	for _, page := range d.pages {
 		m := line.FindSubmatch(page.text)
 		if m == nil || page.member != cli.Visible(d.config.Name) {
@@ -36,19 +37,19 @@ func (d *doctor) ownGauge(line *lazy.Pattern) int64 {
 
 // checkMemory compares the memory limit with what the quota needs.
 func (d *doctor) checkMemory() {
-	if d.workstation && d.ownGauge(memoryLimitLine) == 0 {
+	if d.workstation && d.ownGauge(memoryLimitLine()) == 0 {
 		return
 	}
 	limit, err := capacity.LimitFor(d.config.MemoryLimitBytes)
 	quota := cmp.Or(d.config.QuotaBytes, server.DefaultQuotaBytes)
 	level := levelWarning
 	// The member can be in another control group than this command, as under systemd's MemoryMax.
-	if running := d.ownGauge(memoryLimitLine); running > 0 && running != limit.Bytes && d.config.MemoryLimitBytes == 0 {
+	if running := d.ownGauge(memoryLimitLine()); running > 0 && running != limit.Bytes && d.config.MemoryLimitBytes == 0 {
 		if limit.Bytes == 0 || limit.Bytes >= capacity.Memory(quota) {
 			level = levelNotice // scripts for release 0.7 and older expect exit code 0 here
 		}
 		limit = capacity.Limit{Bytes: running, Source: "the running member's limit"}
-		quota = cmp.Or(d.config.QuotaBytes, d.ownGauge(quotaLine), quota)
+		quota = cmp.Or(d.config.QuotaBytes, d.ownGauge(quotaLine()), quota)
 	} else if err != nil {
 		d.add(levelNotice, "memory", "cannot read the container's limit: "+err.Error(), "if there is a limit, set --memory-limit-bytes")
 	}

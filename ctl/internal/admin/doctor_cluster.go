@@ -11,14 +11,15 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -203,7 +204,7 @@ type metricsPage struct {
 	text   []byte
 }
 
-var buildLine = lazy.Regexp(`(?m)^holdfast_build_info\{(.*)\} 1$`)
+var buildLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^holdfast_build_info\{(.*)\} 1$`) })
 
 // askMember reads the clock and the build from a member's metrics page, and keeps the page.
 func (d *doctor) askMember(ctx context.Context, secure *tls.Config, r *memberStatus) (build string) {
@@ -233,7 +234,7 @@ func (d *doctor) askMember(ctx context.Context, secure *tls.Config, r *memberSta
 	}
 	page, err := io.ReadAll(io.LimitReader(answer.Body, 8<<20))
 	d.pages = append(d.pages, metricsPage{r.label(), page})
-	if m := buildLine.FindSubmatch(page); err == nil && m != nil {
+	if m := buildLine().FindSubmatch(page); err == nil && m != nil {
 		return string(m[1])
 	}
 	return unknown

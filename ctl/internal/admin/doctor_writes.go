@@ -3,18 +3,21 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
 var (
-	writtenLine = lazy.Regexp(`(?m)^holdfast_disk_written_bytes_total\{cause="(\w+)"\} (\S+)$`)
-	uptimeLine  = lazy.Regexp(`(?m)^holdfast_uptime_seconds (\S+)$`)
+	writtenLine = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?m)^holdfast_disk_written_bytes_total\{cause="(\w+)"\} (\S+)$`)
+	})
+	uptimeLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^holdfast_uptime_seconds (\S+)$`) })
 )
 
 // extrapolateAfter is the uptime from which a daily volume is reported. Earlier, the writes of the start dominate.
@@ -40,7 +43,7 @@ func writeVolume(page string) string {
 	}
 	var shares []share
 	total := 0.0
-	for _, m := range writtenLine.FindAllStringSubmatch(page, -1) {
+	for _, m := range writtenLine().FindAllStringSubmatch(page, -1) {
 		bytes, err := strconv.ParseFloat(m[2], 64)
 		if m[1] == "wal_preallocation" {
 			bytes -= firstSegmentBytes
@@ -49,7 +52,7 @@ func writeVolume(page string) string {
 			shares, total = append(shares, share{m[1], bytes}), total+bytes
 		}
 	}
-	m := uptimeLine.FindStringSubmatch(page)
+	m := uptimeLine().FindStringSubmatch(page)
 	if m == nil || total == 0 {
 		return ""
 	}

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
@@ -131,12 +132,12 @@ func (r *memberStatus) addStatus(st *pb.StatusResponse, lineage uint64) {
 }
 
 // alarmError matches an alarm in protobuf's text form, which varies its spaces.
-var alarmError = lazy.Regexp(`^(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)\s*$`)
+var alarmError = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)\s*$`) })
 
 func (r *memberStatus) addErrors(texts []string) {
 	r.Note = strings.Join(texts, "; ")
 	for _, text := range texts {
-		if m := alarmError.FindStringSubmatch(text); m != nil {
+		if m := alarmError().FindStringSubmatch(text); m != nil {
 			id, _ := strconv.ParseUint(m[1], 10, 64) // absent for member 0
 			r.alarms = append(r.alarms, reason.Alarm{Code: alarmCode(m[2]), Member: optionalID(id)})
 		} else {

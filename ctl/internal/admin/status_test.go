@@ -171,7 +171,7 @@ func TestMemberShowsItsRelease(t *testing.T) {
 	}
 	defer response.Body.Close()
 	metrics, err := io.ReadAll(response.Body)
-	if line := string(buildLine.Find(metrics)); err != nil || !strings.Contains(line, `version="v`+release.Number) {
+	if line := string(buildLine().Find(metrics)); err != nil || !strings.Contains(line, `version="v`+release.Number) {
 		t.Errorf("the metric lacks the release: %q, %v", line, err)
 	}
 

@@ -2,10 +2,10 @@ package admin
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // keptFields are the fields of log lines that a support bundle keeps, with "_" for a space. A field that can hold a key, a
@@ -38,13 +38,15 @@ const leftOut = "left out"
 
 var (
 	// quotedText is how an error cites a key or other input. The text may have been truncated.
-	quotedText = lazy.Regexp(`"(?:[^"\\]|\\.)*("|$)`)
+	quotedText = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`"(?:[^"\\]|\\.)*("|$)`) })
 	// localMessage matches a line of "holdfast local" up to its first field. That format doesn't delimit values.
-	localMessage = lazy.Regexp(`^(\S+ │ )?(debug|info |warn |error) [^="]*`)
+	localMessage = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\S+ │ )?(debug|info |warn |error) [^="]*`) })
 	// keptText matches the lines without fields that a bundle keeps: the console format, the program's last error, a Go
 	// panic with its stack, and systemd's messages. journalctl may have added a prefix.
-	keptText = lazy.Regexp(`(^|\]: )\s*(\d{4}-\S+\s+(debug|info|warn|error)\s|holdfast: |panic: |fatal error: |goroutine \d+ |created by |` +
-		`\S+\.(go|s):\d+|\S+\.\S+\([0-9a-fx{}?,. ]*\)$|$)| systemd\[\d+\]: `)
+	keptText = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(^|\]: )\s*(\d{4}-\S+\s+(debug|info|warn|error)\s|holdfast: |panic: |fatal error: |goroutine \d+ |created by |` +
+			`\S+\.(go|s):\d+|\S+\.\S+\([0-9a-fx{}?,. ]*\)$|$)| systemd\[\d+\]: `)
+	})
 )
 
 // withoutKeys returns a log line, in either format, with only the listed fields. It replaces a line that it doesn't
@@ -55,20 +57,20 @@ func withoutKeys(line string) string {
 	}
 	line = strings.TrimRight(line, "\r\n")
 	switch prefix, _, hasFields := strings.Cut(line, `{"`); {
-	case localMessage.MatchString(line):
-		if message := localMessage.FindString(line); message != line {
+	case localMessage().MatchString(line):
+		if message := localMessage().FindString(line); message != line {
 			line = message + " " + leftOut
 		}
 		return line + "\n"
 	case hasFields && json.Valid([]byte(line[len(prefix):])):
 		return withoutQuotes(prefix) + filterFields(line[len(prefix):]) + "\n"
-	case !hasFields && !strings.Contains(line, `","`) && !strings.HasSuffix(line, "}") && keptText.MatchString(line):
+	case !hasFields && !strings.Contains(line, `","`) && !strings.HasSuffix(line, "}") && keptText().MatchString(line):
 		return withoutQuotes(line) + "\n"
 	}
 	return "(unrecognized line " + leftOut + ")\n"
 }
 
-func withoutQuotes(text string) string { return quotedText.ReplaceAllString(text, `"…"`) }
+func withoutQuotes(text string) string { return quotedText().ReplaceAllString(text, `"…"`) }
 
 // filterFields replaces the unlisted fields of a valid JSON object, and keeps the order.
 func filterFields(object string) string {

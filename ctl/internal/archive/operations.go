@@ -2,10 +2,11 @@ package archive
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
@@ -99,12 +100,12 @@ func rangeText(key, end []byte) string {
 	return fmt.Sprintf("[%q, %q)", key, end)
 }
 
-var urlCredentials = lazy.Regexp(`://[^/]*@`)
+var urlCredentials = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`://[^/]*@`) })
 
 // withoutCredentials masks the user and password in peer URLs. A configuration stores the URLs joined by commas, so a
 // password with a comma spans two elements.
 func withoutCredentials(urls []string) []string {
-	return strings.Split(urlCredentials.ReplaceAllString(strings.Join(urls, ","), "://xxxxx@"), ",")
+	return strings.Split(urlCredentials().ReplaceAllString(strings.Join(urls, ","), "://xxxxx@"), ",")
 }
 
 // memberChanges compares two member lists. A configuration entry doesn't record its user.

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -60,7 +61,7 @@ be intact, so check the disk first.`,
 }
 
 // stepLabels matches the left column of the text output.
-var stepLabels = lazy.Regexp(`(?m)^[a-z]* {2,}`)
+var stepLabels = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^[a-z]* {2,}`) })
 
 // printCheck returns the error with which the command exits.
 func printCheck(p *cli.Printer, c *server.DataCheck) error {
@@ -73,7 +74,7 @@ func printCheck(p *cli.Printer, c *server.DataCheck) error {
 	report := struct {
 		*server.DataCheck
 		Next string `json:"next"`
-	}{c, stepLabels.ReplaceAllString(strings.TrimSpace(steps), "")}
+	}{c, stepLabels().ReplaceAllString(strings.TrimSpace(steps), "")}
 	switch err := p.Print(report, "%s%s", dataCheckText(c), steps); {
 	case err != nil || !c.Damaged():
 		return err

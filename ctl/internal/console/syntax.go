@@ -6,15 +6,16 @@ import (
 	"errors"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"sort"
 	"strconv"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // syntaxError is the first error in a value.
@@ -45,7 +46,7 @@ func checkSyntax(syntax string, data []byte) *syntaxError {
 			bad, err = parseYAML(data)
 		}
 		if err != nil {
-			return &syntaxError{yamlErrorLine(data), yamlPlace.ReplaceAllString(err.Error(), "")}
+			return &syntaxError{yamlErrorLine(data), yamlPlace().ReplaceAllString(err.Error(), "")}
 		}
 		return bad
 	}
@@ -78,7 +79,7 @@ func parseYAML(data []byte) (*syntaxError, error) {
 	}
 }
 
-var yamlPlace = lazy.Regexp(`^yaml: (line \d+: )?`)
+var yamlPlace = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^yaml: (line \d+: )?`) })
 
 // yamlErrorLine returns the line of a syntax error. The parser names the start of the enclosing block, often one line
 // early, or no line. So this function searches for the fewest lines that give the same error.
@@ -120,8 +121,8 @@ func duplicateKey(n *yaml.Node) *syntaxError {
 }
 
 var (
-	jsonObject = lazy.Regexp(`^\{\s*"`)
-	tomlTable  = lazy.Regexp(`(?ms)^\[.* = "`)
+	jsonObject = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\{\s*"`) })
+	tomlTable  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?ms)^\[.* = "`) })
 )
 
 // guessSyntax returns "json", "toml", "yaml" or "". Nearly any line of text is valid YAML, so only a mapping of
@@ -139,12 +140,12 @@ func guessSyntax(k key, data []byte) string {
 	if len(data) > 0 && (data[0] == '{' || data[0] == '[') && json.Valid(data) {
 		return "json"
 	}
-	if path.Ext(string(k)) != ".ini" && tomlTable.Match(data) && keyfile.CheckTOML(data) == nil {
+	if path.Ext(string(k)) != ".ini" && tomlTable().Match(data) && keyfile.CheckTOML(data) == nil {
 		return "toml"
 	}
 	var document yaml.Node
 	if bytes.ContainsRune(data, '\n') && yaml.Unmarshal(data, &document) == nil && len(document.Content) == 1 && document.Content[0].Kind == yaml.MappingNode {
-		if jsonObject.Match(data) { // YAML accepts mistakes such as a trailing comma
+		if jsonObject().Match(data) { // YAML accepts mistakes such as a trailing comma
 			return "json"
 		}
 		return "yaml"

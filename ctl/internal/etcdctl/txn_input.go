@@ -9,13 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // txnBytesMax limits the input. An escape takes four bytes, and a member accepts requests of at most 32 MiB.
@@ -121,12 +121,16 @@ const (
 )
 
 var (
-	comparison = lazy.Regexp(`^(\w+)\(\s*(` + goString + `)\)\s*([!=<>]+)\s*(` + goString + `)$`)
-	firstWord  = lazy.Regexp(`^(` + doubleQuoted + `|'[^']*'|[^'"\s]\S*)(?:\s+|$)`)
+	comparison = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(\w+)\(\s*(` + goString + `)\)\s*([!=<>]+)\s*(` + goString + `)$`)
+	})
+	firstWord = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(` + doubleQuoted + `|'[^']*'|[^'"\s]\S*)(?:\s+|$)`)
+	})
 )
 
 func parseComparison(line string) (*pb.Compare, error) {
-	parts := comparison.FindStringSubmatch(line)
+	parts := comparison().FindStringSubmatch(line)
 	if parts == nil {
 		return nil, errors.New(`not a comparison: write one comparison in each line, such as mod("KEY") = "7"; without comparisons, begin with an empty line`)
 	}
@@ -188,7 +192,7 @@ func parseLease(text string) (int64, error) {
 // splitWords splits a request. A quote is special only at the start of a word, so {"a":1} needs no quotes.
 func splitWords(line string) (words []string, err error) {
 	for line != "" {
-		match := firstWord.FindStringSubmatch(line)
+		match := firstWord().FindStringSubmatch(line)
 		if match == nil {
 			return nil, errors.New("a quote is not closed at the end of its word: put quotes around the whole word, and write a line break as \\n in double quotes")
 		}

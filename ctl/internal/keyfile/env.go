@@ -1,23 +1,27 @@
 package keyfile
 
 import (
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // The .env format has no specification. parseEnv follows Docker Compose, but expands nothing and reads no environment;
 // docs/reference/key-files.md lists the other differences. It is not a library because the libraries change values: compose-go and
 // godotenv always expand $NAME, and go-envparse cuts abc#1 to abc.
 var (
-	envName      = lazy.Regexp(`^(?:export[ \t]+)?([\pL\pN_./\[\]-]+(?::[\pL\pN_./\[\]-]+)*)(?:[ \t]*=|:[ \t])`)
-	envColonName = lazy.Regexp(`^(?:export[ \t]+)?(` + composeName + `)[ \t]*:`)
-	envBareName  = lazy.Regexp(`^(?:export[ \t]+)?(` + composeName + `)(?:[ \t]+#.*|[ \t]*)$`)
-	envComment   = lazy.Regexp(`[ \t]#`)
-	envEscapes   = strings.NewReplacer(`\n`, "\n", `\r`, "\r", `\t`, "\t", `\"`, `"`, `\\`, `\`, `\$`, `$`)
+	envName = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(?:export[ \t]+)?([\pL\pN_./\[\]-]+(?::[\pL\pN_./\[\]-]+)*)(?:[ \t]*=|:[ \t])`)
+	})
+	envColonName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?:export[ \t]+)?(` + composeName + `)[ \t]*:`) })
+	envBareName  = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(?:export[ \t]+)?(` + composeName + `)(?:[ \t]+#.*|[ \t]*)$`)
+	})
+	envComment = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[ \t]#`) })
+	envEscapes = strings.NewReplacer(`\n`, "\n", `\r`, "\r", `\t`, "\t", `\"`, `"`, `\\`, `\`, `\$`, `$`)
 )
 
 const composeName = `[\pL\pN_.\[\]-]+`
@@ -42,7 +46,7 @@ func (r *reader) parseEnv(text string) ([]*yaml.Node, error) {
 		}
 		m := matchEnvName(line, after)
 		if m == nil {
-			if m = envBareName.FindStringSubmatch(line); m == nil {
+			if m = envBareName().FindStringSubmatch(line); m == nil {
 				return nil, errorAt(at, "expected NAME=value: correct the line, or pass --format if this is not a .env file")
 			}
 			r.Bare, rest = append(r.Bare, BareName{m[1], number}), after
@@ -63,10 +67,10 @@ func (r *reader) parseEnv(text string) ([]*yaml.Node, error) {
 
 // matchEnvName returns the text before a line's value and the name in that text, or nil. after is the rest of the file.
 func matchEnvName(line, after string) []string {
-	if m := envName.FindStringSubmatch(line); m != nil {
+	if m := envName().FindStringSubmatch(line); m != nil {
 		return m
 	}
-	m := envColonName.FindStringSubmatch(line)
+	m := envColonName().FindStringSubmatch(line)
 	if m == nil || strings.HasPrefix(line[len(m[0]):], "//") || m[0] == line && startsIndented(strings.TrimLeft(after, "\n")) {
 		return nil // a URL and a section of YAML are not assignments
 	}
@@ -78,7 +82,7 @@ func (r *reader) checkBareNames() {
 	r.Bare = slices.DeleteFunc(r.Bare, func(b BareName) bool { return r.defined[b.Key] != nil })
 	for _, b := range r.Bare {
 		at := &yaml.Node{Line: b.Line}
-		if b.Key == "---" || sectionHeader.MatchString(b.Key) {
+		if b.Key == "---" || sectionHeader().MatchString(b.Key) {
 			r.warn(at, true, "%s is skipped, because a .env file has no sections: remove the line, or pass --format", shown(b.Key))
 		} else {
 			r.warn(at, false, "%s has no value, and none is taken from the environment, so its key is left as it is: to set the key, add = and a value", shown(b.Key))
@@ -88,17 +92,21 @@ func (r *reader) checkBareNames() {
 
 // These patterns find a second assignment in an unquoted value. Text such as Server=x;UID=y is a single value.
 var (
-	envStatement  = lazy.Regexp(`[ \t;&]export[ \t]+([A-Za-z_]\w*)=|^[^=]*;[ \t]*([A-Z_][A-Z\d_]*)=`)
-	envSecondWord = lazy.Regexp(`^(?:-\d|[^-=\s])[^=\s]*[ \t]+(?:&&[ \t]+)?([A-Za-z_]\w*)=`)
+	envStatement = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`[ \t;&]export[ \t]+([A-Za-z_]\w*)=|^[^=]*;[ \t]*([A-Z_][A-Z\d_]*)=`)
+	})
+	envSecondWord = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(?:-\d|[^-=\s])[^=\s]*[ \t]+(?:&&[ \t]+)?([A-Za-z_]\w*)=`)
+	})
 )
 
 // secondAssignment returns the name of another variable that a line seems to assign, as in A=1 B=2, or "". Options,
 // sentences and names in another case than the first name are ordinary values: FLAGS=--verbose level=2.
 func secondAssignment(name, value string) string {
-	if m := envStatement.FindStringSubmatch(value); m != nil {
+	if m := envStatement().FindStringSubmatch(value); m != nil {
 		return m[1] + m[2]
 	}
-	if m := envSecondWord.FindStringSubmatch(value); m != nil && (m[1] == strings.ToUpper(m[1])) == (name == strings.ToUpper(name)) {
+	if m := envSecondWord().FindStringSubmatch(value); m != nil && (m[1] == strings.ToUpper(m[1])) == (name == strings.ToUpper(name)) {
 		return m[1]
 	}
 	return ""
@@ -127,17 +135,19 @@ func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
 }
 
 var (
-	envEntry      = lazy.Regexp(`^(?:export[ \t]+)?([\pL_][\pL\pN_.-]*)[ \t]*=[ \t]*[^=\s\\]`)
-	envEmptyEntry = lazy.Regexp(`^(?:export[ \t]+)?([A-Z_][A-Z\d_]*)=\s*$`)
-	base64End     = lazy.Regexp(`^(?:[A-Z\d]{4})*[A-Z\d]{2}[AEIMQUY048]=\s*$`)
+	envEntry = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(?:export[ \t]+)?([\pL_][\pL\pN_.-]*)[ \t]*=[ \t]*[^=\s\\]`)
+	})
+	envEmptyEntry = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?:export[ \t]+)?([A-Z_][A-Z\d_]*)=\s*$`) })
+	base64End     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?:[A-Z\d]{4})*[A-Z\d]{2}[AEIMQUY048]=\s*$`) })
 )
 
 // assignedName returns the name in a line that looks like an assignment, or "". The padding at the end of base64 is
 // not an assignment.
 func assignedName(line string) string {
-	m := envEntry.FindStringSubmatch(line)
-	if m == nil && !base64End.MatchString(line) {
-		m = envEmptyEntry.FindStringSubmatch(line)
+	m := envEntry().FindStringSubmatch(line)
+	if m == nil && !base64End().MatchString(line) {
+		m = envEmptyEntry().FindStringSubmatch(line)
 	}
 	if m == nil {
 		return ""
@@ -151,7 +161,7 @@ func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent i
 	switch {
 	case value == "":
 		return
-	case quotedShare.MatchString(source):
+	case quotedShare().MatchString(source):
 		r.warnOfPath(at, name)
 	case source[0] == '"':
 		r.checkPath(at, name, value)
@@ -169,36 +179,36 @@ func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent i
 	}
 }
 
-var unspacedComment = lazy.Regexp(`^#[^\s#]`)
+var unspacedComment = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^#[^\s#]`) })
 
 // checkComment warns of a comment that is probably meant as a part of the value. source is as in checkQuotes.
 func (r *reader) checkComment(at *yaml.Node, name, value, source string) {
 	switch {
 	case !strings.Contains(source, "#"):
 	case source[0] == '"' || source[0] == '\'':
-		if unspacedComment.MatchString(source[closingQuote(source)+1:]) {
+		if unspacedComment().MatchString(source[closingQuote(source)+1:]) {
 			r.warn(at, false, `the value of %s is cut, because # after a closing quote starts a comment: put the whole value in double quotes, and write a quote inside it as \"`, shown(name))
 		}
-	case value == "" && unspacedComment.MatchString(source):
+	case value == "" && unspacedComment().MatchString(source):
 		r.warn(at, false, emptiedByComment, shown(name))
 	case closesInComment(value, source[len(value):]):
 		r.warn(at, false, "the value of %s is cut inside quotes or brackets, because # after a space starts a comment: quote the whole value", shown(name))
-	case numberComment.MatchString(source[len(value):]):
+	case numberComment().MatchString(source[len(value):]):
 		r.warn(at, false, "the value of %s is cut, because # after a space starts a comment: quote the value, or put a space after the #", shown(name))
 	}
 }
 
 // quotedShare matches "\\server\share", which loses one of its first two backslashes.
-var quotedShare = lazy.Regexp(`^"\\\\([^\\"\s]+\\[^\\"]|[\w.-]{2,}")`)
+var quotedShare = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^"\\\\([^\\"\s]+\\[^\\"]|[\w.-]{2,}")`) })
 
-var apostrophe = lazy.Regexp(`\pL'\pL`)
+var apostrophe = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\pL'\pL`) })
 
 // closesInComment reports whether a quote or bracket is open at the end of value, and closes in the comment.
 func closesInComment(value, comment string) bool {
 	if !strings.ContainsAny(comment, `"')]}`) {
 		return false
 	}
-	value, comment = apostrophe.ReplaceAllString(value, ""), apostrophe.ReplaceAllString(comment, "")
+	value, comment = apostrophe().ReplaceAllString(value, ""), apostrophe().ReplaceAllString(comment, "")
 	for _, quote := range []string{`"`, `'`} {
 		if strings.Count(value, quote)%2 == 1 && strings.Count(comment, quote)%2 == 1 {
 			return true
@@ -218,7 +228,7 @@ func envValue(text string) (value, rest, fault string) {
 	quoted := strings.TrimLeft(text, " \t")
 	if quoted == "" || quoted[0] != '"' && quoted[0] != '\'' {
 		value, rest, _ = strings.Cut(text, "\n")
-		if comment := envComment.FindStringIndex(value); comment != nil {
+		if comment := envComment().FindStringIndex(value); comment != nil {
 			value = value[:comment[0]]
 		}
 		return strings.Trim(value, " \t"), rest, ""

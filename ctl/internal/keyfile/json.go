@@ -3,12 +3,12 @@ package keyfile
 import (
 	"encoding/json"
 	"errors"
+	"regexp"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // jsonParser builds the node tree of valid JSON.
@@ -95,11 +95,13 @@ func (p *jsonParser) children(n *yaml.Node, depth int) error {
 }
 
 // jsonEscape matches a surrogate pair, a lone surrogate as its group, or any other escape.
-var jsonEscape = lazy.Regexp(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|(\\u[dD][89a-fA-F]..)|\\.`)
+var jsonEscape = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|(\\u[dD][89a-fA-F]..)|\\.`)
+})
 
 // hasLoneSurrogate reports whether a JSON string or a property has an escape that its library replaces with U+FFFD.
 func hasLoneSurrogate(literal string) bool {
-	for _, m := range jsonEscape.FindAllStringSubmatchIndex(literal, -1) {
+	for _, m := range jsonEscape().FindAllStringSubmatchIndex(literal, -1) {
 		if m[2] >= 0 {
 			return true
 		}

@@ -1,9 +1,9 @@
 package keyfile
 
 import (
+	"regexp"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // Loss is a way in which a valid setting can change between its file, the store and an application. The text states
@@ -40,10 +40,12 @@ func (l Losses) add(loss Loss, key string) { l[loss] = append(l[loss], key) }
 func isEmptyCollection(value string) bool { return value == "[]" || value == "{}" }
 
 // specialNumber matches the numbers of YAML 1.1, YAML 1.2 and TOML that a decimal parser misreads or refuses.
-var specialNumber = lazy.Regexp(`^[-+]?(?:` + strings.Join([]string{
-	`0+[1-7][0-7]+`,                     // octal, from 8
-	`0b[01_]+|0o[0-7_]+|0x[\da-fA-F_]+`, // with a base
-	`(?:\d+_[\d_]*(?:\.[\d_]*)?|\d*\.\d+_[\d_]*)(?:[eE][-+]?\d+)?`, // with separators
-	`[1-9][\d_]*(?::[0-5]?\d)+(?:\.[\d_]*)?`,                       // base 60
-	`\.(?:inf|Inf|INF|nan|NaN|NAN)`,
-}, "|") + `)$`)
+var specialNumber = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[-+]?(?:` + strings.Join([]string{
+		`0+[1-7][0-7]+`,                     // octal, from 8
+		`0b[01_]+|0o[0-7_]+|0x[\da-fA-F_]+`, // with a base
+		`(?:\d+_[\d_]*(?:\.[\d_]*)?|\d*\.\d+_[\d_]*)(?:[eE][-+]?\d+)?`, // with separators
+		`[1-9][\d_]*(?::[0-5]?\d)+(?:\.[\d_]*)?`,                       // base 60
+		`\.(?:inf|Inf|INF|nan|NaN|NAN)`,
+	}, "|") + `)$`)
+})

@@ -40,7 +40,7 @@ func scalar(n *yaml.Node) (string, error) {
 		return "", err
 	case n.Kind != yaml.ScalarNode:
 		return "", errorAt(n, "found a list or mapping in place of text: put the text in quotes")
-	case n.Style == 0 && misplacedSpace.MatchString(n.Value):
+	case n.Style == 0 && misplacedSpace().MatchString(n.Value):
 		return "", errorAt(n, "%s", noBreakSpace)
 	case n.Tag == "!!binary":
 		return decodeBase64(n, strings.Join(strings.Fields(n.Value), ""))
@@ -208,7 +208,7 @@ func (r *reader) checkLosses(path []string, n *yaml.Node, list []field) {
 	switch {
 	case n.Tag == "!!null":
 		lose(lostNull)
-	case (n.Style == 0 || n.Tag == "!!int" || n.Tag == "!!float") && specialNumber.MatchString(n.Value):
+	case (n.Style == 0 || n.Tag == "!!int" || n.Tag == "!!float") && specialNumber().MatchString(n.Value):
 		lose(lostNumber)
 	case n.Kind == yaml.ScalarNode && isEmptyCollection(n.Value):
 		lose(lostString)

@@ -2,9 +2,9 @@ package keyfile
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // outline scans YAML or JSON before a parser builds its tree, which takes over 100 bytes for each value. It measures
@@ -136,7 +136,7 @@ func (o *outline) trackName(c byte, wantName bool) {
 }
 
 // hashItem matches a comment that looks like an item in brackets.
-var hashItem = lazy.Regexp(`^#[^\s,]+,`)
+var hashItem = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^#[^\s,]+,`) })
 
 func (o *outline) comment() {
 	before := strings.TrimRight(o.text[o.lineStart:o.pos], " \t")
@@ -144,7 +144,7 @@ func (o *outline) comment() {
 	case before == "" || o.blankAt(o.pos+1):
 	case strings.HasSuffix(before, ":") || strings.HasSuffix(before, "-"):
 		o.hashes = append(o.hashes, o.pos)
-	case !o.blankAt(o.pos - 1), o.flow > 0 && hashItem.MatchString(o.text[o.pos:o.lineEnd(o.pos)]):
+	case !o.blankAt(o.pos - 1), o.flow > 0 && hashItem().MatchString(o.text[o.pos:o.lineEnd(o.pos)]):
 		o.dropped = append(o.dropped, o.pos)
 	}
 	o.pos = o.lineEnd(o.pos)
@@ -232,7 +232,7 @@ func (o *outline) quoted(quote byte) {
 		}
 		if o.text[o.pos] == '\n' && !swallows {
 			indent, rest := o.indentation(o.pos + 1)
-			swallows = indent <= o.entryColumn() && entryStart.MatchString(o.text[rest:min(rest+excerptMax, o.lineEnd(rest))])
+			swallows = indent <= o.entryColumn() && entryStart().MatchString(o.text[rest:min(rest+excerptMax, o.lineEnd(rest))])
 		}
 	}
 	if swallows {
@@ -251,7 +251,7 @@ func (o *outline) entryColumn() int {
 }
 
 // entryStart matches a line that starts with a name or a list item.
-var entryStart = lazy.Regexp(`^([\pL\pN_][\pL\pN_./\[\]-]* *:|-)(\s|$)`)
+var entryStart = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^([\pL\pN_][\pL\pN_./\[\]-]* *:|-)(\s|$)`) })
 
 // property scans an anchor, an alias or a tag.
 func (o *outline) property(c byte) {
@@ -331,20 +331,24 @@ func (o *outline) startsLine(offset int) bool {
 }
 
 var (
-	unspacedName = lazy.Regexp(`^(<<|[$.]?[\pL_][\pL\pN_./-]*) ?(:\S|：)`)
+	unspacedName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(<<|[$.]?[\pL_][\pL\pN_./-]*) ?(:\S|：)`) })
 	// address matches values that formatters move to a line of their own because of their length.
-	address = lazy.Regexp(`^([\w.-]+://|[A-Za-z]:[\\/]|(jdbc|r2dbc|arn|urn|classpath|mailto|sha256):)`)
+	address = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^([\w.-]+://|[A-Za-z]:[\\/]|(jdbc|r2dbc|arn|urn|classpath|mailto|sha256):)`)
+	})
 )
 
 // lacksSpace reports whether unquoted text looks like "name: value" without the space, or with a full-width colon.
 func lacksSpace(text string) bool {
-	return strings.ContainsAny(text, ":：") && unspacedName.MatchString(text) && !address.MatchString(text)
+	return strings.ContainsAny(text, ":：") && unspacedName().MatchString(text) && !address().MatchString(text)
 }
 
-var mistypedEntry = lazy.Regexp(`^([\pL_][\pL\pN_./-]* *= *[^= ]|-[^-\d.]|[–—•]|<< *\*)`)
+var mistypedEntry = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([\pL_][\pL\pN_./-]* *= *[^= ]|-[^-\d.]|[–—•]|<< *\*)`)
+})
 
 // resemblesEntry reports whether unquoted text looks like name=value, or like a list item without its "- ".
-func resemblesEntry(text string) bool { return mistypedEntry.MatchString(text) }
+func resemblesEntry(text string) bool { return mistypedEntry().MatchString(text) }
 
 const shortBytesMax = 48
 

@@ -2,15 +2,15 @@ package keyfile
 
 import (
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/magiconair/properties"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // propertiesParser reads a file as Java's Properties.load does, and splits it into documents as Spring Boot does. The
@@ -77,16 +77,18 @@ func (p *propertiesParser) separatesDocuments(line string, number int, previous 
 const propertiesSpace = " \t\f"
 
 var (
-	windowsPath   = lazy.Regexp(`^[^=:\s]+\s*[=:\s]\s*[A-Za-z]:\\[^\\]`)
-	windowsUser   = lazy.Regexp(`^[^=:\s]+\s*[=:\s]\s*[A-Z][A-Z\d-]+\\[tnrf][a-z][\w.-]*$`)
-	sectionHeader = lazy.Regexp(`^\[[^=]+\]\s*([;#].*)?$`)
+	windowsPath = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[^=:\s]+\s*[=:\s]\s*[A-Za-z]:\\[^\\]`) })
+	windowsUser = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^[^=:\s]+\s*[=:\s]\s*[A-Z][A-Z\d-]+\\[tnrf][a-z][\w.-]*$`)
+	})
+	sectionHeader = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\[[^=]+\]\s*([;#].*)?$`) })
 	// needlessEscape finds a backslash that Java drops. Before a quote or a slash, the author expects that.
-	needlessEscape = lazy.Regexp(`^(?:[^\\]|\\.)*?(\\[^tnrfu\\:=#!\s"'/])`)
-	propertyStart  = lazy.Regexp(`^[\pL_][\pL\pN_./\[\]-]* *(=|: )`)
+	needlessEscape = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?:[^\\]|\\.)*?(\\[^tnrfu\\:=#!\s"'/])`) })
+	propertyStart  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL_][\pL\pN_./\[\]-]* *(=|: )`) })
 	// assignmentBreak matches the end of a line that text such as "a=1" can continue.
-	assignmentBreak = lazy.Regexp(`([&?=]|\\n)\\$`)
+	assignmentBreak = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`([&?=]|\\n)\\$`) })
 	// listBreak matches the end of a line that such text can continue if the value is a list of assignments.
-	listBreak = lazy.Regexp(`[\s,;]\\$`)
+	listBreak = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[\s,;]\\$`) })
 )
 
 func endsInBackslash(line string) bool { return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 }
@@ -104,13 +106,13 @@ func (p *propertiesParser) joinContinued(line, rest string, indent int, number *
 	for endsInBackslash(line) {
 		b.WriteString(line[:len(line)-1])
 		equalSigns += strings.Count(line, "=")
-		intended := !wasIndented && (assignmentBreak.MatchString(line) || equalSigns > 1 && listBreak.MatchString(line))
+		intended := !wasIndented && (assignmentBreak().MatchString(line) || equalSigns > 1 && listBreak().MatchString(line))
 		var next string
 		next, rest, _ = strings.Cut(rest, "\n")
 		line = strings.TrimLeft(next, propertiesSpace)
 		indented := len(next)-len(line) > indent
 		wasIndented = wasIndented || indented
-		if !indented && !intended && len(p.Warnings) < KeysMax && propertyStart.MatchString(line) {
+		if !indented && !intended && len(p.Warnings) < KeysMax && propertyStart().MatchString(line) {
 			p.warn(&yaml.Node{Line: *number}, true,
 				`the backslash at the end joins line %d to this value, as in Java: remove the backslash, write it as \\, or indent a line that continues the value`, *number+1)
 		}
@@ -144,7 +146,7 @@ func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
 		if signs := "：＝\u00a0"; strings.ContainsAny(name, signs) && strings.ContainsAny(entry, signs) { // an escaped sign is intended
 			p.warn(at, true, "the name %s has a full-width sign or a no-break space: separate the name and the value by =", shown(name))
 		}
-		if name == "export" && strings.HasPrefix(entry, "export ") && envEntry.MatchString(value) {
+		if name == "export" && strings.HasPrefix(entry, "export ") && envEntry().MatchString(value) {
 			p.warn(at, true, "export is read as the name, because a space ends a name: remove the word, or pass --format env")
 		}
 		p.checkBackslashes(at, entry, value)
@@ -177,11 +179,13 @@ func (p *propertiesParser) decode(line int, entry string) (string, error) {
 	return string(runes), nil
 }
 
-var surrogatePair = lazy.Regexp(`\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}|\\.`)
+var surrogatePair = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}|\\.`)
+})
 
 // joinSurrogates replaces each escaped surrogate pair by its character. The library would return U+FFFD twice.
 func joinSurrogates(entry string) string {
-	return surrogatePair.ReplaceAllStringFunc(entry, func(escape string) string {
+	return surrogatePair().ReplaceAllStringFunc(entry, func(escape string) string {
 		if len(escape) < len(`\ud800\udc00`) {
 			return escape
 		}
@@ -213,7 +217,7 @@ func (p *propertiesParser) checkIndentation(at *yaml.Node, indent int, entry str
 // checkStructure warns of a line that divides a file in another format, but is a name in a properties file.
 func (p *propertiesParser) checkStructure(at *yaml.Node, entry string) {
 	switch {
-	case sectionHeader.MatchString(entry):
+	case sectionHeader().MatchString(entry):
 		p.warn(at, true, "the line looks like a section header, but a properties file has no sections: remove the line, and put the section in each name")
 	case strings.TrimRight(entry, propertiesSpace) == "---":
 		p.warn(at, true, "--- is read as a name: write #--- to separate documents")
@@ -227,9 +231,9 @@ func (p *propertiesParser) checkBackslashes(at *yaml.Node, entry, value string) 
 	if !strings.Contains(entry, `\`) {
 		return
 	}
-	if windowsPath.MatchString(entry) || windowsUser.MatchString(entry) || decodedPath.MatchString(value) {
+	if windowsPath().MatchString(entry) || windowsUser().MatchString(entry) || decodedPath().MatchString(value) {
 		p.warn(at, false, `the value looks like a Windows path or account, but a backslash starts an escape, as in Java: write each backslash as \\`)
-	} else if m := needlessEscape.FindStringSubmatch(entry); m != nil {
+	} else if m := needlessEscape().FindStringSubmatch(entry); m != nil {
 		p.warn(at, false, `the backslash before %s is dropped, as in Java: write a backslash as \\`, shown(m[1][1:]))
 	}
 }

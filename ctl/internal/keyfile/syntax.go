@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
@@ -62,7 +63,7 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 		return r.parseYAML(text)
 	}
 	root, err := parseJSON(text)
-	if fault := (*Error)(nil); r.guessed && tomlHeader.MatchString(start) && errors.As(err, &fault) {
+	if fault := (*Error)(nil); r.guessed && tomlHeader().MatchString(start) && errors.As(err, &fault) {
 		fault.Cause += "; " + otherFormats
 	}
 	return []*yaml.Node{root}, err
@@ -75,11 +76,11 @@ const (
 )
 
 var (
-	tomlHeader  = lazy.Regexp(`^\[+[\w. -]+\]+\n`)
-	exportStart = lazy.Regexp(`^(\s*#.*\n|---\n)*\s*` + exportMark + `:`)
+	tomlHeader  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\[+[\w. -]+\]+\n`) })
+	exportStart = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\s*#.*\n|---\n)*\s*` + exportMark + `:`) })
 )
 
-var anyEntry = lazy.Regexp(`\w *[=:]|- \w`)
+var anyEntry = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\w *[=:]|- \w`) })
 
 // hasUTF8Tail reports whether UTF-16 ends with lines in UTF-8, which would be decoded as Chinese characters. A line of
 // settings in UTF-16 always has a zero byte, in its separator or its line break.
@@ -89,12 +90,12 @@ func hasUTF8Tail(content []byte) bool {
 		return false
 	}
 	tail := content[zero+1:]
-	return utf8.Valid(tail) && anyEntry.Match(tail) && (content[zero-1] == '\n' || tail[0] == '\n' && zero%2 == 0 || tail[len(tail)-1] == '\n')
+	return utf8.Valid(tail) && anyEntry().Match(tail) && (content[zero-1] == '\n' || tail[0] == '\n' && zero%2 == 0 || tail[len(tail)-1] == '\n')
 }
 
 // isStructured reports whether text is an export or JSON, which are read as such under any name.
 func isStructured(text string) bool {
-	return exportStart.MatchString(text) || json.Valid([]byte(text)) && strings.Contains(text, ":")
+	return exportStart().MatchString(text) || json.Valid([]byte(text)) && strings.Contains(text, ":")
 }
 
 // formatOf returns the format that a file's name implies, or Auto. The last known extension decides, so that
@@ -114,15 +115,17 @@ func formatOf(name, text string) Format {
 			return Auto
 		}
 	}
-	if envInName.MatchString(filepath.Base(name)) && envStart.MatchString(text) {
+	if envInName().MatchString(filepath.Base(name)) && envStart().MatchString(text) {
 		return Env
 	}
 	return Auto
 }
 
 var (
-	envInName = lazy.Regexp(`(?i)(^|[._-])(dot)?env($|[._ -])`)
-	envStart  = lazy.Regexp(`^(\s*(#.*|\w+[ \t]*)\n)*\s*(export[ \t]+)?[\pL\pN_.-]+[ \t]*=`)
+	envInName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)(^|[._-])(dot)?env($|[._ -])`) })
+	envStart  = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(\s*(#.*|\w+[ \t]*)\n)*\s*(export[ \t]+)?[\pL\pN_.-]+[ \t]*=`)
+	})
 )
 
 // textNode returns a scalar whose text has no further meaning in YAML.

@@ -3,14 +3,15 @@ package keyfile
 import (
 	"bytes"
 	"errors"
+	"regexp"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
@@ -191,11 +192,11 @@ func (p *tomlParser) value(n *yaml.Node, v *unstable.Node, depth int) (err error
 }
 
 // tomlReopened matches the end of a multi-line string whose closing quotes look like the start of another value.
-var tomlReopened = lazy.Regexp(`\n[ \t]*([\w.-]+)[ \t]*=[ \t]+(?:"""|''')$`)
+var tomlReopened = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\n[ \t]*([\w.-]+)[ \t]*=[ \t]+(?:"""|''')$`) })
 
 // checkClosingQuotes warns of a multi-line string that ends later than its author probably intended.
 func (p *tomlParser) checkClosingQuotes(at *yaml.Node, source []byte) {
-	if m := tomlReopened.FindSubmatch(source[max(0, bytes.LastIndexByte(source, '\n')):]); m != nil {
+	if m := tomlReopened().FindSubmatch(source[max(0, bytes.LastIndexByte(source, '\n')):]); m != nil {
 		p.reader.warn(at, true, `the string includes the line that assigns %s: add the closing quotes, or write the last line break as \n inside double quotes`, shown(string(m[1])))
 	}
 }

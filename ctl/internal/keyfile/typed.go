@@ -1,13 +1,13 @@
 package keyfile
 
 import (
+	"regexp"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // typedCheck compares the scalars of a YAML document with the text that was typed for them.
@@ -32,7 +32,7 @@ func walk(parent *yaml.Node, visit func(n, parent *yaml.Node)) {
 }
 
 // numberComment matches the end of text such as "Room #5".
-var numberComment = lazy.Regexp(`^ #\d`)
+var numberComment = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^ #\d`) })
 
 func (c *typedCheck) check(n, parent *yaml.Node) {
 	if n.Kind != yaml.ScalarNode || n.Style != 0 || len(c.Warnings) >= KeysMax {
@@ -55,7 +55,7 @@ func (c *typedCheck) check(n, parent *yaml.Node) {
 		c.warn(n, false, "the invisible character %U is read as text, not as a space: replace it, or quote the text", first)
 	case !strings.HasPrefix(typed, n.Value) && parent.Style&yaml.FlowStyle != 0:
 		c.warn(n, false, "the item is joined with the next line: add a comma, or quote the text")
-	case numberComment.MatchString(afterWords(typed, n.Value)):
+	case numberComment().MatchString(afterWords(typed, n.Value)):
 		c.warn(n, false, "the value is cut, because # after a space starts a comment: quote the value, or put a space after the #")
 	}
 }
@@ -68,9 +68,9 @@ func afterWords(typed, value string) string {
 	return typed
 }
 
-var typographicQuotes = lazy.Regexp(`^[“”„‘’‚].*[“”‘’"']$`)
+var typographicQuotes = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[“”„‘’‚].*[“”‘’"']$`) })
 
-func inTypographicQuotes(value string) bool { return typographicQuotes.MatchString(value) }
+func inTypographicQuotes(value string) bool { return typographicQuotes().MatchString(value) }
 
 const (
 	escapedControl = `[\x00-\x1f\x{85}\x{a0}\x{2028}\x{2029}]`
@@ -79,12 +79,14 @@ const (
 
 // decodedPath matches a Windows path in which a backslash and the first letter of a name became a control character.
 // Without the root of a path, a line break is probably intended, and so is a tab in text with spaces.
-var decodedPath = lazy.Regexp(`^(?:` + pathRoot + `(\\.*)?` + escapedControl + `[\pL\d][^:]*|[^ ]*[\w}][\a\x08\t\v\f\r\x1b]\p{Ll}{2}[^ ]*)$`)
+var decodedPath = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(?:` + pathRoot + `(\\.*)?` + escapedControl + `[\pL\d][^:]*|[^ ]*[\w}][\a\x08\t\v\f\r\x1b]\p{Ll}{2}[^ ]*)$`)
+})
 
 // checkPath warns of a value like "C:\new". value is the decoded text of a string in double quotes.
 func (r *reader) checkPath(at *yaml.Node, name, value string) {
 	// Most values have no escape, and the pattern is slow on long text.
-	if strings.ContainsFunc(value, func(c rune) bool { return !unicode.IsPrint(c) }) && decodedPath.MatchString(value) {
+	if strings.ContainsFunc(value, func(c rune) bool { return !unicode.IsPrint(c) }) && decodedPath().MatchString(value) {
 		r.warnOfPath(at, name)
 	}
 }

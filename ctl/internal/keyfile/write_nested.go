@@ -6,15 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/pelletier/go-toml/v2"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // NestedWriter writes keys for an application, with each slash after the prefix as a level of nesting. It reverses the
@@ -67,13 +68,13 @@ func (w *NestedWriter) Add(e keyspace.Entry) error {
 
 var (
 	envSeparators = strings.NewReplacer("/", "_", ".", "_", "-", "_")
-	shellName     = lazy.Regexp(`^[A-Za-z_]\w*$`)
+	shellName     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z_]\w*$`) })
 )
 
 // VariableName returns the environment variable for a key without its prefix: DB_PORT for db/port.
 func VariableName(name string) (string, error) {
 	name = envSeparators.Replace(name)
-	if !shellName.MatchString(name) {
+	if !shellName().MatchString(name) {
 		return "", fmt.Errorf("%s is not the name of a variable", shown(name))
 	}
 	return strings.ToUpper(name), nil
@@ -199,12 +200,12 @@ type (
 )
 
 var (
-	yamlWord    = lazy.Regexp(`^[A-Za-z][\w.-]*$`)
-	yamlKeyword = lazy.Regexp(`^(?i:y|n|yes|no|on|off|true|false|null|e[-\d]+)$`)
+	yamlWord    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z][\w.-]*$`) })
+	yamlKeyword = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?i:y|n|yes|no|on|off|true|false|null|e[-\d]+)$`) })
 )
 
 func (n settingName) MarshalYAML() (any, error) {
-	if yamlWord.MatchString(string(n)) && !yamlKeyword.MatchString(string(n)) {
+	if yamlWord().MatchString(string(n)) && !yamlKeyword().MatchString(string(n)) {
 		return string(n), nil
 	}
 	return settingValue(n).MarshalYAML()

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf16"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // SettingsWriter writes keys, without their prefix, as a .env, .properties or TOML file. These formats don't mark
@@ -128,8 +129,8 @@ func (w *SettingsWriter) Importable() bool { return w.bytes <= BytesMax && len(w
 func (w *SettingsWriter) Losses() Losses { return w.losses }
 
 var (
-	envWholeName = lazy.Regexp(`^` + composeName + `$`)
-	envPlain     = lazy.Regexp(`^[\w@%+=:,./-]*$`)
+	envWholeName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^` + composeName + `$`) })
+	envPlain     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w@%+=:,./-]*$`) })
 	envQuoter    = strings.NewReplacer("\n", `\n`, "\r", `\r`, "\t", `\t`, `"`, `\"`, `\`, `\\`, `$`, `\$`)
 )
 
@@ -139,11 +140,11 @@ func envLiteral(name, value string) (string, error) {
 	switch {
 	case strings.Contains(name, "/"):
 		return "", errSlashInName
-	case !envWholeName.MatchString(name):
+	case !envWholeName().MatchString(name):
 		return "", fmt.Errorf("the name %s has a character other than letters, digits and _.-[]", shown(name))
 	case strings.ContainsFunc(escaped, unicode.IsControl) || strings.Contains(value, byteOrderMark):
 		return "", errors.New("the value has a control character")
-	case envPlain.MatchString(value):
+	case envPlain().MatchString(value):
 		return value, nil
 	case prefersSingleQuotes(value):
 		return "'" + value + "'", nil
@@ -215,10 +216,10 @@ func (w *SettingsWriter) tomlPlace(name string) (header, start string) {
 	}
 }
 
-var tomlBareKey = lazy.Regexp(`^[\w-]+$`)
+var tomlBareKey = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w-]+$`) })
 
 func tomlKey(name string) string {
-	if tomlBareKey.MatchString(name) {
+	if tomlBareKey().MatchString(name) {
 		return name
 	}
 	return tomlLiteral(name)

@@ -4,15 +4,16 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"regexp"
 	"slices"
 	"sort"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
@@ -23,7 +24,7 @@ func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
 		return nil, errorAtOffset(text, i, `ambiguous line break %U: remove it, or write \u%04x inside double quotes`, c, c)
 	}
 	if strings.Contains(text, byteOrderMark) {
-		text = documentStart.ReplaceAllStringFunc(text, func(start string) string { return strings.ReplaceAll(start, byteOrderMark, "") })
+		text = documentStart().ReplaceAllStringFunc(text, func(start string) string { return strings.ReplaceAll(start, byteOrderMark, "") })
 	}
 	o, err := scanOutline(text)
 	if err != nil {
@@ -44,7 +45,9 @@ func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
 
 // documentStart matches the start of the text or a document marker, with the adjacent comments and byte-order marks.
 // YAML allows a byte-order mark there, but the parser would read the mark as text.
-var documentStart = lazy.Regexp(`(?m)(^(\x{feff}([ \t]*(#.*)?\n)*)?(---|\.\.\.)([ \t]+(#.*)?)?$\n?|\A)([ \t]*(#.*)?\n|\x{feff})*`)
+var documentStart = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?m)(^(\x{feff}([ \t]*(#.*)?\n)*)?(---|\.\.\.)([ \t]+(#.*)?)?$\n?|\A)([ \t]*(#.*)?\n|\x{feff})*`)
+})
 
 // YAMLWarning returns the first place at which YAML text is probably misread, or nil.
 func YAMLWarning(content []byte) *Warning {
@@ -127,7 +130,7 @@ func yamlDocuments(text string) (roots []*yaml.Node, err error) {
 	return roots, nil
 }
 
-var yamlMessage = lazy.Regexp(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)$`)
+var yamlMessage = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)$`) })
 
 // searchBytesMax bounds the files that locateYAML parses repeatedly.
 const searchBytesMax = 1 << 20
@@ -135,7 +138,7 @@ const searchBytesMax = 1 << 20
 // locateYAML finds the line of a syntax error. The parser names the start of the enclosing block, or no line, so
 // this function searches for the fewest lines that give the same error.
 func locateYAML(text string, failure error) error {
-	m := yamlMessage.FindStringSubmatch(failure.Error())
+	m := yamlMessage().FindStringSubmatch(failure.Error())
 	cause := "invalid YAML: " + shown(m[2]) + "; check the indentation and the quotes"
 	if strings.HasPrefix(m[2], "exceeded max depth") {
 		cause = tooDeep
@@ -150,9 +153,9 @@ func locateYAML(text string, failure error) error {
 		return err != nil && err.Error() == failure.Error()
 	})
 	switch {
-	case line > 0 && misplacedSpace.MatchString(lines[line-1]): // the parser notices a line later
+	case line > 0 && misplacedSpace().MatchString(lines[line-1]): // the parser notices a line later
 		line, cause = line-1, noBreakSpace
-	case misplacedSpace.MatchString(lines[line]):
+	case misplacedSpace().MatchString(lines[line]):
 		cause = noBreakSpace
 	case strings.HasPrefix(strings.TrimLeft(lines[line], " "), "\t"):
 		cause = "invalid YAML: the line is indented with a tab; use spaces"
@@ -160,9 +163,9 @@ func locateYAML(text string, failure error) error {
 		line, cause = line-1, "invalid YAML: "+addSpace
 	case isUnspaced(lines[line]):
 		cause = "invalid YAML: " + addSpace
-	case assignment.MatchString(lines[line]):
+	case assignment().MatchString(lines[line]):
 		cause += "; " + otherFormats
-	case indicatorValue.MatchString(lines[line]):
+	case indicatorValue().MatchString(lines[line]):
 		cause += "; if the value is text, put it in single quotes"
 	}
 	return &Error{Line: line + 1, Cause: cause}
@@ -172,13 +175,13 @@ func isUnspaced(line string) bool {
 	return lacksSpace(strings.TrimSpace(line)) && !strings.Contains(line, ": ") && !strings.HasSuffix(line, ":\n")
 }
 
-var assignment = lazy.Regexp(`^(export )?[\w.-]+ *=`)
+var assignment = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(export )?[\w.-]+ *=`) })
 
 // indicatorValue matches an entry whose unquoted value starts with a character that has a meaning in YAML.
-var indicatorValue = lazy.Regexp("(^ *-|:) +[@*%`\\[{]")
+var indicatorValue = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile("(^ *-|:) +[@*%`\\[{]") })
 
 // misplacedSpace matches a no-break space where YAML needs a space. Text that is copied from a web page has them, and
 // YAML would read "name: value" as a single scalar.
-var misplacedSpace = lazy.Regexp(`(^ *-?|:)\x{a0}`)
+var misplacedSpace = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(^ *-?|:)\x{a0}`) })
 
 const noBreakSpace = "a no-break space (U+00A0) stands in place of a space: replace it, or quote the text"

@@ -10,14 +10,15 @@ import (
 	"os/signal"
 	"path"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -30,14 +31,14 @@ type draft struct {
 }
 
 // fileExtension matches the part of a key that lets an editor choose the syntax.
-var fileExtension = lazy.Regexp(`^\.\w{1,16}$`)
+var fileExtension = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\.\w{1,16}$`) })
 
 func newDraft(key, value string) (*draft, error) {
 	dir, err := os.MkdirTemp("", "holdfast-edit-")
 	if err != nil {
 		return nil, err
 	}
-	d := &draft{dir: dir, path: filepath.Join(dir, "value"+fileExtension.FindString(path.Ext(key))), original: value}
+	d := &draft{dir: dir, path: filepath.Join(dir, "value"+fileExtension().FindString(path.Ext(key))), original: value}
 	if err := os.WriteFile(d.path, []byte(value), 0o600); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}

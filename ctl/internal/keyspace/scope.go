@@ -6,11 +6,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // Scope is one key, all keys with a prefix, or the keys that match a pattern. The empty prefix covers every key.
@@ -23,7 +22,7 @@ type Scope struct {
 }
 
 var (
-	patternToken = lazy.Regexp(`(?s)\\[*\\]|\*\*/|\*\*?|.`)
+	patternToken = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)\\[*\\]|\*\*/|\*\*?|.`) })
 	wildcards    = map[string]string{"*": `[^/]*`, "**": `.*`, "**/": `.*/`}
 )
 
@@ -35,7 +34,7 @@ func ParsePattern(pattern string) (s Scope, err error) {
 	}
 	var lead, expression strings.Builder
 	previous := "/"
-	for _, token := range patternToken.FindAllString(pattern, -1) {
+	for _, token := range patternToken().FindAllString(pattern, -1) {
 		part, wild := wildcards[token]
 		if !wild {
 			if token[0] == '\\' {

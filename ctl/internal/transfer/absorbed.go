@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // remnants indexes the text of the keys that an import deletes. An intended deletion removes that text from the file.
@@ -32,9 +33,9 @@ type clue struct {
 }
 
 var (
-	wordPattern = lazy.Regexp(`[\pL\pN_]+(?:[.-][\pL\pN_]+)*`)
+	wordPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[\pL\pN_]+(?:[.-][\pL\pN_]+)*`) })
 	// assignedWord matches a word before the separator of an entry.
-	assignedWord = lazy.Regexp(`(` + wordPattern.String() + `)(?: *=|:)`)
+	assignedWord = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(` + wordPattern().String() + `)(?: *=|:)`) })
 )
 
 // The lengths of the names that are sought inside a word. Shorter names would match by coincidence.
@@ -103,7 +104,7 @@ func (t Target) remnantsOf(changes []keyspace.Change) remnants {
 			continue
 		}
 		r.moved[c.Old.Value] = true
-		path, first := t.path(c.Key), wordPattern.FindString(c.Old.Value)
+		path, first := t.path(c.Key), wordPattern().FindString(c.Old.Value)
 		// A list that loses an item deletes its last index, and changes the items in between.
 		if name, parent := path[len(path)-1], sectionOf(path[:len(path)-1]); isIndex(name) && shortened[parent] {
 			r.words[clue{word: first, list: parent}], r.words[clue{word: first, section: parent}] = c.Key, c.Key
@@ -120,7 +121,7 @@ func (r remnants) inName(c keyspace.Change) string {
 		if c.Old != nil || r.names[name] != "" {
 			continue
 		}
-		for _, word := range wordPattern.FindAllString(name, -1) {
+		for _, word := range wordPattern().FindAllString(name, -1) {
 			if key := r.names[word]; key != "" {
 				return key
 			}
@@ -131,9 +132,9 @@ func (r remnants) inName(c keyspace.Change) string {
 
 // inValue returns a key whose text is new in a written value, or "".
 func (r remnants) inValue(c keyspace.Change) string {
-	path, words := r.path(c.Key), wordPattern.FindAllString(c.New.Value, -1)
+	path, words := r.path(c.Key), wordPattern().FindAllString(c.New.Value, -1)
 	section, list := sectionOf(path), sectionOf(path[:len(path)-1])
-	if c.Old != nil && len(words) <= len(wordPattern.FindAllString(c.Old.Value, -1)) || r.moved[c.New.Value] {
+	if c.Old != nil && len(words) <= len(wordPattern().FindAllString(c.Old.Value, -1)) || r.moved[c.New.Value] {
 		return ""
 	}
 	for i, word := range words {
@@ -183,7 +184,7 @@ func (r remnants) joinedToValue(c keyspace.Change) string {
 // assignedIn returns the deleted keys whose names precede a separator in text.
 func (r remnants) assignedIn(text string) map[string]bool {
 	keys := map[string]bool{}
-	for _, match := range assignedWord.FindAllStringSubmatch(text, -1) {
+	for _, match := range assignedWord().FindAllStringSubmatch(text, -1) {
 		word := match[1]
 		for n := min(len(word), joinedNameMax); n >= joinedNameMin; n-- {
 			if key := r.leaves[word[len(word)-n:]]; key != "" {

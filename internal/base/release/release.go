@@ -2,9 +2,9 @@
 package release
 
 import (
+	"regexp"
 	"runtime/debug"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // Number is the release that this source is, or will become. CONTRIBUTING.md has the steps of a release.
@@ -20,11 +20,11 @@ func Commit() (commit string, changed bool) {
 }
 
 // pseudoVersion is Go's name for a commit without a tag: v0.0.0-20261223120000-abcdef123456.
-var pseudoVersion = lazy.Regexp(`[-.]\d{14}-([0-9a-f]{12})(\+.*)?$`)
+var pseudoVersion = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})(\+.*)?$`) })
 
 // commitOf prefers the commit that Go records in a build from a checkout. A downloaded module has only its version.
 func commitOf(info *debug.BuildInfo) (commit string, changed bool) {
-	if m := pseudoVersion.FindStringSubmatch(info.Main.Version); m != nil {
+	if m := pseudoVersion().FindStringSubmatch(info.Main.Version); m != nil {
 		commit = m[1]
 	}
 	for _, s := range info.Settings {

@@ -1,13 +1,13 @@
 package cmdline
 
 import (
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // etcdctlCommands lists etcdctl's top-level commands. Only these and their subcommands can be abbreviated, so a new
@@ -67,7 +67,7 @@ func complete(cmd *cobra.Command, word string) string {
 }
 
 // attachedFormat matches -wjson, but not the server's -wal-dir.
-var attachedFormat = lazy.Regexp(`^-([wo])(json|table|fields|simple|text)$`)
+var attachedFormat = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^-([wo])(json|table|fields|simple|text)$`) })
 
 // leadingFlag returns the number of words in the flag that args begin with, and the flag if one of commands has it. An
 // unknown flag takes a value, unless another flag follows.
@@ -75,7 +75,7 @@ func leadingFlag(args []string, commands ...*cobra.Command) (flag *pflag.Flag, w
 	if !strings.HasPrefix(args[0], "-") {
 		return nil, 0
 	}
-	name, _, hasValue := strings.Cut(strings.TrimLeft(attachedFormat.ReplaceAllString(args[0], "$1=$2"), "-"), "=")
+	name, _, hasValue := strings.Cut(strings.TrimLeft(attachedFormat().ReplaceAllString(args[0], "$1=$2"), "-"), "=")
 	for i := 0; flag == nil && i < len(commands); i++ {
 		flag = commands[i].Flag(name)
 		if len(name) == 1 {

@@ -1,12 +1,12 @@
 package cmdline
 
 import (
+	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // etcdCommands take the command line of etcd, its proxies or etcdutl, so their flags must parse as those programs' do.
@@ -15,13 +15,13 @@ var etcdCommands = []string{"holdfast serve", "holdfast config", "holdfast gatew
 // integerTypes lacks intSlice, which is decimal already.
 var integerTypes = []string{"int", "int8", "int16", "int32", "int64", "uint", "uint8", "uint16", "uint32", "uint64", "int32Slice", "int64Slice"}
 
-var leadingZeros = lazy.Regexp(`((?:^|,)[+-]?)0[0_]*(\d)`)
+var leadingZeros = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`((?:^|,)[+-]?)0[0_]*(\d)`) })
 
 // decimal is an integer flag that reads 050 as 50. pflag would read that text as octal.
 type decimal struct{ pflag.Value }
 
 func (d decimal) Set(text string) error {
-	return d.Value.Set(leadingZeros.ReplaceAllString(text, "$1$2"))
+	return d.Value.Set(leadingZeros().ReplaceAllString(text, "$1$2"))
 }
 
 // decimalList is a decimal flag with a list of integers.

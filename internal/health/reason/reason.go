@@ -3,9 +3,9 @@
 package reason
 
 import (
+	"regexp"
 	"slices"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // Code identifies a condition. A released code keeps its spelling and meaning.
@@ -132,12 +132,12 @@ type Condition struct {
 // String returns "[code] text", the form in which probes and errors carry a condition.
 func (c Condition) String() string { return "[" + string(c.Code) + "] " + c.Text }
 
-var tag = lazy.Regexp(`(?:^|: )(\[([a-z][a-z0-9-]*)\] )`)
+var tag = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?:^|: )(\[([a-z][a-z0-9-]*)\] )`) })
 
 // Parse is the inverse of String. The condition may follow other errors, as in
 // "no leader: [code] text". If text has no code, the result's Code is empty.
 func Parse(text string) Condition {
-	at := tag.FindStringSubmatchIndex(text)
+	at := tag().FindStringSubmatchIndex(text)
 	if at == nil {
 		return Condition{Text: text}
 	}

@@ -1,17 +1,17 @@
 package reason
 
 import (
+	"regexp"
 	"runtime"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
-var plainWord = lazy.Regexp(`^[\w./:,=@%+-]+$`)
+var plainWord = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w./:,=@%+-]+$`) })
 
 // ShellWord quotes an argument of a command that a message advises, if a shell needs that.
 func ShellWord(word string) string {
-	if plainWord.MatchString(word) {
+	if plainWord().MatchString(word) {
 		return word
 	}
 	if runtime.GOOS == "windows" {
@@ -22,7 +22,7 @@ func ShellWord(word string) string {
 
 // windowsWord quotes a path so that both cmd.exe and PowerShell accept it. cmd.exe has no single quotes.
 func windowsWord(word string) string {
-	if plainWord.MatchString(strings.ReplaceAll(word, `\`, "/")) {
+	if plainWord().MatchString(strings.ReplaceAll(word, `\`, "/")) {
 		return word
 	}
 	return `"` + strings.ReplaceAll(word, `"`, `""`) + `"`

@@ -46,7 +46,7 @@ func TestAllocationsBeforeMain(t *testing.T) {
 		}
 		own += count
 		if count > packageAllocationsMax {
-			t.Errorf("%s allocates %d times before main, want at most %d; use lazy.Regexp or sync.OnceValue", name, count, packageAllocationsMax)
+			t.Errorf("%s allocates %d times before main, want at most %d; use sync.OnceValue", name, count, packageAllocationsMax)
 		}
 	}
 	t.Logf("%d allocations before main, %d of them in this module", all, own)

@@ -3,6 +3,7 @@ package metrics
 import (
 	"context"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,7 +13,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/member/state"
 )
 
@@ -77,7 +77,7 @@ type clientVersions struct {
 // clientVersionsMax bounds the number of versions with a label of their own.
 const clientVersionsMax = 50
 
-var versionLike = lazy.Regexp(`^[0-9]{1,3}\.[0-9]{1,3}(\.[0-9]{1,3})?$`)
+var versionLike = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9]{1,3}\.[0-9]{1,3}(\.[0-9]{1,3})?$`) })
 
 func (c *clientVersions) counter(ctx context.Context, kind string) prometheus.Counter {
 	version := "unknown"
@@ -89,7 +89,7 @@ func (c *clientVersions) counter(ctx context.Context, kind string) prometheus.Co
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if version != "unknown" && (c.count >= clientVersionsMax || !versionLike.MatchString(version)) {
+	if version != "unknown" && (c.count >= clientVersionsMax || !versionLike().MatchString(version)) {
 		version = "unknown"
 	}
 	counter := c.vec.WithLabelValues(kind, version)

@@ -1,14 +1,14 @@
 package profiling
 
 import (
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // secretFlag matches the flags whose values may contain a password, including those of a program that embeds a member.
-var secretFlag = lazy.Regexp(`(?i)^--?(discovery-user|.*(password|secret).*)$`)
+var secretFlag = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)^--?(discovery-user|.*(password|secret).*)$`) })
 
 // WithoutSecrets returns a command line for a page that needs no login.
 func WithoutSecrets(args []string) []string {
@@ -16,7 +16,7 @@ func WithoutSecrets(args []string) []string {
 	shown := slices.Clone(args)
 	for i, arg := range args {
 		switch name, _, hasValue := strings.Cut(arg, "="); {
-		case !secretFlag.MatchString(name):
+		case !secretFlag().MatchString(name):
 		case !hasValue && i+1 < len(args):
 			shown[i+1] = hidden
 		case hasValue && shown[i] != hidden:

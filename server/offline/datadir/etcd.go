@@ -7,10 +7,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
@@ -65,13 +66,13 @@ func (f fingerprint) sameFile(name string) bool {
 	return err == nil && now == f
 }
 
-var segmentName = lazy.Regexp(`^[0-9a-f]{16}-[0-9a-f]{16}\.wal$`)
+var segmentName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{16}\.wal$`) })
 
 // etcdSegments returns the paths of etcd's WAL segments in dir, oldest first.
 func etcdSegments(dir string) (paths []string) {
 	names, _ := disk.ReadOnly{}.List(dir) // the directory may be missing
 	for _, name := range names {
-		if segmentName.MatchString(name) {
+		if segmentName().MatchString(name) {
 			paths = append(paths, filepath.Join(dir, name))
 		}
 	}

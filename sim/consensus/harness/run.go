@@ -5,13 +5,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"runtime/pprof"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
@@ -151,9 +152,11 @@ func watch(f func(), counter *atomic.Uint64, abandoned *atomic.Bool, scope *remo
 }
 
 // driverFrames matches the end of a stack from the driver's call of the Node, and the frame of the panic itself.
-var driverFrames = lazy.Regexp(`\npanic\(.*\n.*|(\n.*/internal/world\..*\n.*)*\n.*/internal/world\.\(\*process\)\.call\((?s:.*)`)
+var driverFrames = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\npanic\(.*\n.*|(\n.*/internal/world\..*\n.*)*\n.*/internal/world\.\(\*process\)\.call\((?s:.*)`)
+})
 
-func protocolFrames(stack string) string { return driverFrames.ReplaceAllString(stack, "") }
+func protocolFrames(stack string) string { return driverFrames().ReplaceAllString(stack, "") }
 
 // firstDifference repeats a run until two traces differ, and returns their first different lines, or "", and
 // the time of the earlier line in µs.

@@ -3,16 +3,16 @@ package main
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // contextLines is the number of equal lines that are shown before a difference.
 const contextLines = 3
 
 // trapStack matches a line about a trap, which ends with a call stack. A rename changes that stack, but no hash.
-var trapStack = lazy.Regexp(`( trap (?:at operation|springs:) .*) in .*`)
+var trapStack = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`( trap (?:at operation|springs:) .*) in .*`) })
 
 // describeDifference plays a run again on both sides, and returns an error with the first line that differs.
 func describeDifference(ctx context.Context, base, tree *side, r run) error {
@@ -43,6 +43,6 @@ func firstDifference(before, after string) string {
 }
 
 func traceLines(trace string) []string {
-	trace = trapStack.ReplaceAllString(trace, "$1")
+	trace = trapStack().ReplaceAllString(trace, "$1")
 	return strings.Split(trace+"(end of the trace)", "\n")
 }

@@ -2,9 +2,10 @@ package syntax
 
 import (
 	"errors"
+	"regexp"
 	"slices"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
 )
 
@@ -24,8 +25,8 @@ type Params struct {
 }
 
 var (
-	paramName = lazy.Regexp(`^[A-Za-z][A-Za-z0-9_]*$`)
-	paramUse  = lazy.Regexp(`\$[A-Za-z][A-Za-z0-9_]*`)
+	paramName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]*$`) })
+	paramUse  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\$[A-Za-z][A-Za-z0-9_]*`) })
 )
 
 const paramValuesMax = 1000
@@ -49,7 +50,7 @@ func (s *Params) Names() (names []string) {
 // Declare reads what follows "param".
 func (s *Params) Declare(t *Line) error {
 	p := Param{Name: t.Peek(), at: t.Place()}
-	if !paramName.MatchString(p.Name) {
+	if !paramName().MatchString(p.Name) {
 		return t.Want("a name of letters, digits and underscores (param rate 100 200)")
 	}
 	if earlier := s.Find(p.Name); earlier != nil {
@@ -86,7 +87,7 @@ func (s *Params) Expand(t *Line, text string) (string, error) {
 		return text, nil
 	}
 	for i, word := range t.Words {
-		for _, use := range paramUse.FindAllString(word.Text, -1) {
+		for _, use := range paramUse().FindAllString(word.Text, -1) {
 			p := s.Find(use[1:])
 			if p == nil {
 				return "", s.undeclared(word.Place, use)
@@ -110,7 +111,7 @@ func (s *Params) Blame(err error, line *Line) error {
 		return err
 	}
 	for _, word := range line.Words {
-		if use := paramUse.FindString(word.Text); use != "" && word.Column == at.Column {
+		if use := paramUse().FindString(word.Text); use != "" && word.Column == at.Column {
 			return s.undeclared(word.Place, use)
 		}
 	}
@@ -118,7 +119,7 @@ func (s *Params) Blame(err error, line *Line) error {
 }
 
 func (s *Params) substitute(text string) string {
-	return paramUse.ReplaceAllStringFunc(text, func(use string) string {
+	return paramUse().ReplaceAllStringFunc(text, func(use string) string {
 		if p := s.Find(use[1:]); p != nil {
 			return p.Value
 		}

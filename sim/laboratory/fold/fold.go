@@ -6,16 +6,16 @@ package fold
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 var (
-	number = lazy.Regexp(`\b\d+\b`) // not the digit of a member's name, such as n2
-	timing = lazy.Regexp(`^[\d.]+ +| after [\d.]+[µm]?s| \[call \d+]$`)
+	number = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\b\d+\b`) }) // not the digit of a member's name, such as n2
+	timing = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\d.]+ +| after [\d.]+[µm]?s| \[call \d+]$`) })
 )
 
 // alternativesMax is the most values between which a number alternates.
@@ -25,8 +25,8 @@ const alternativesMax = 4
 func shapes(lines []string) []string {
 	keys, numbers, similar := make([]string, len(lines)), make([][]string, len(lines)), map[string][]int{}
 	for i, line := range lines {
-		line = timing.ReplaceAllString(line, "")
-		keys[i], numbers[i] = strconv.Quote(number.ReplaceAllString(line, "0")), number.FindAllString(line, -1)
+		line = timing().ReplaceAllString(line, "")
+		keys[i], numbers[i] = strconv.Quote(number().ReplaceAllString(line, "0")), number().FindAllString(line, -1)
 		similar[keys[i]] = append(similar[keys[i]], i)
 	}
 	for _, key := range slices.Sorted(maps.Keys(similar)) {
@@ -63,8 +63,8 @@ func Groups(lines []string) (groups []Group) {
 		g.Count, g.Text = g.Count+1, lines[i]
 	}
 	for i, g := range groups {
-		last := number.FindAllString(timing.ReplaceAllString(g.Text, ""), -1)
-		groups[i].Text = number.ReplaceAllStringFunc(timing.ReplaceAllString(lines[g.First], ""), func(n string) string {
+		last := number().FindAllString(timing().ReplaceAllString(g.Text, ""), -1)
+		groups[i].Text = number().ReplaceAllStringFunc(timing().ReplaceAllString(lines[g.First], ""), func(n string) string {
 			if n != last[0] {
 				n += "…" + last[0]
 			}

@@ -2,9 +2,9 @@ package rebuild
 
 import (
 	"os"
+	"regexp"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // CrashEnvironment returns the variable that makes a child's Go runtime print goroutine labels. Package harness labels
@@ -19,20 +19,20 @@ type Crash struct {
 }
 
 var (
-	goroutineStack = lazy.Regexp(`(?m)^goroutine \d+ .*(\n.+)*`)
-	seedLabel      = lazy.Regexp(`^.*\bseed"?: "?(\d+)`)
-	framePosition  = lazy.Regexp(`(?m)^\t(.+\.go:\d+)`)
+	goroutineStack = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^goroutine \d+ .*(\n.+)*`) })
+	seedLabel      = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^.*\bseed"?: "?(\d+)`) })
+	framePosition  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^\t(.+\.go:\d+)`) })
 )
 
 // ParseCrash reads the first goroutine of a report, which is the goroutine that crashed.
 func ParseCrash(report string) (c Crash) {
-	stack := goroutineStack.FindString(report)
-	if m := seedLabel.FindStringSubmatch(stack); m != nil {
+	stack := goroutineStack().FindString(report)
+	if m := seedLabel().FindStringSubmatch(stack); m != nil {
 		c.Seed = m[1]
 	}
 	if before, _, _ := strings.Cut(report, stack); strings.Contains(before, "runtime.newstack(") {
 		count := map[string]int{}
-		for _, m := range framePosition.FindAllStringSubmatch(stack, -1) {
+		for _, m := range framePosition().FindAllStringSubmatch(stack, -1) {
 			if count[m[1]]++; count[m[1]] > count[c.Recursion] {
 				c.Recursion = m[1]
 			}

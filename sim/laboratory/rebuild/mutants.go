@@ -3,8 +3,8 @@ package rebuild
 import (
 	"context"
 	"errors"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"regexp"
+	"sync"
 )
 
 // SimulatorPackage is a program with only the command `holdfast sim`.
@@ -16,13 +16,13 @@ type MutantError struct{ Reason string }
 func (e *MutantError) Error() string { return e.Reason }
 
 // refusal matches the output of `go run` if sim/mutants exits with its code for a MutantError.
-var refusal = lazy.Regexp(`(?m)^mutants: (.*?)\r?\nexit status 64\z`)
+var refusal = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^mutants: (.*?)\r?\nexit status 64\z`) })
 
 // Mutants runs the command sim/mutants, which has the list of mutants, and returns its output.
 func (t *Tree) Mutants(ctx context.Context, args ...string) (string, error) {
 	out, err := t.Go(ctx, append([]string{"run", "./sim/mutants"}, args...)...)
 	if failed := new(GoError); errors.As(err, &failed) {
-		if m := refusal.FindStringSubmatch(failed.Output); m != nil {
+		if m := refusal().FindStringSubmatch(failed.Output); m != nil {
 			return "", &MutantError{m[1]}
 		}
 	}

@@ -3,12 +3,12 @@ package stage
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 )
 
 // The families of this file don't know which member leads, so their lines expect nothing. The harness checks safety.
@@ -27,7 +27,7 @@ func (a *author) crashes(percents ...int) (settings string) {
 	return settings
 }
 
-var nodesLine = lazy.Regexp(`\nnodes (\d)`)
+var nodesLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\nnodes (\d)`) })
 
 // interrupted returns a family that repeats each script with power cuts at a sample of its writes, and with the stage's features.
 func interrupted(name, about string, has features, repeats int, scripts []Check) Check {
@@ -49,7 +49,7 @@ func (a *author) repeat(original Check, further string) {
 	if !strings.Contains(settings, "Host.SnapshotEntries") {
 		settings += a.snapshots(1, 2, 3, 5)
 	}
-	a.nodes, _ = strconv.Atoi(nodesLine.FindStringSubmatch(settings)[1])
+	a.nodes, _ = strconv.Atoi(nodesLine().FindStringSubmatch(settings)[1])
 	a.add("# These are the steps of %s, without its expectations.\n%s", original.Name, settings)
 	for line := range strings.Lines(steps) {
 		if step, _, _ := strings.Cut(line, "#"); strings.TrimSpace(step) != "" {

@@ -1,10 +1,11 @@
 package stage
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
@@ -69,9 +70,9 @@ var stepHarms = []struct{ prefix, sentence string }{
 const optionalComment = "# optional: "
 
 var (
-	lineNumber  = lazy.Regexp(`^line (\d+), `)
-	harmComment = lazy.Regexp(`# (else|unsafe): (.*)`)
-	placeholder = lazy.Regexp(`not written yet: \w+`)
+	lineNumber  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^line (\d+), `) })
+	harmComment = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`# (else|unsafe): (.*)`) })
+	placeholder = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`not written yet: \w+`) })
 )
 
 // Explain returns the feedback for a failure of the scenario.
@@ -85,14 +86,14 @@ func Explain(failure *sim.Failure, scenario string) Feedback {
 			f.Detail, f.Stack = failure.Text, ""
 		}
 	case harness.CheckProgramExit:
-		if words := placeholder.FindAllString(failure.Text, -1); words != nil {
+		if words := placeholder().FindAllString(failure.Text, -1); words != nil {
 			return Feedback{Verdict: Unwritten, Reason: words[len(words)-1]}
 		}
 		fallthrough
 	case harness.CheckNondeterminism, harness.CheckProgramOutput:
 		f.Detail, f.Stack = failure.Text, ""
 	case harness.CheckPanic:
-		if words := placeholder.FindString(f.Detail); words != "" {
+		if words := placeholder().FindString(f.Detail); words != "" {
 			return Feedback{Verdict: Unwritten, Reason: words, Stack: f.Stack}
 		}
 	case harness.CheckScenario:
@@ -109,7 +110,7 @@ func failedLine(failure *sim.Failure, scenario string) ([]string, int) {
 		return nil, -1
 	}
 	lines := strings.Split(scenario, "\n")
-	if m := lineNumber.FindStringSubmatch(failure.Text); m != nil {
+	if m := lineNumber().FindStringSubmatch(failure.Text); m != nil {
 		if n, _ := strconv.Atoi(m[1]); n <= len(lines) {
 			return lines, n - 1
 		}
@@ -118,7 +119,7 @@ func failedLine(failure *sim.Failure, scenario string) ([]string, int) {
 }
 
 func (f *Feedback) explainLine(line string) {
-	if m := harmComment.FindStringSubmatch(line); m != nil {
+	if m := harmComment().FindStringSubmatch(line); m != nil {
 		f.Detail = strings.Replace(f.Detail, " "+m[0], "", 1)
 		f.Reason = strings.TrimSpace(m[2])
 		if m[1] == "unsafe" {

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
@@ -248,11 +249,11 @@ func stepsOf(film *sim.Film) []string {
 	return nil
 }
 
-var failureLine = lazy.Regexp(`^ *[\d.]+ +(n\d )?failure: `)
+var failureLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^ *[\d.]+ +(n\d )?failure: `) })
 
 // beforeFailure removes the failure's message from the end of a trace, because Feedback has that message.
 func beforeFailure(trace []string) []string {
-	if n := len(trace) - 1; n >= 0 && failureLine.MatchString(trace[n]) {
+	if n := len(trace) - 1; n >= 0 && failureLine().MatchString(trace[n]) {
 		return trace[:n]
 	}
 	return trace

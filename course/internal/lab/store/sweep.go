@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"math/bits"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
@@ -87,11 +88,11 @@ type variant struct {
 
 func (p *point) variant() variant { return variant{p.class, bits.Len(uint(p.operation)), p.newFile} }
 
-var numberInName = lazy.Regexp(`[0-9a-f]*[0-9][0-9a-f]*`)
+var numberInName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9a-f]*[0-9][0-9a-f]*`) })
 
 func (c *checker) pattern(name string) string {
 	if c.patterns[name] == "" {
-		c.patterns[name] = numberInName.ReplaceAllString(name, "N")
+		c.patterns[name] = numberInName().ReplaceAllString(name, "N")
 	}
 	return c.patterns[name]
 }

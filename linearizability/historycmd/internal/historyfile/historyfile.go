@@ -5,10 +5,11 @@ package historyfile
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/linearizability"
 )
@@ -87,23 +88,23 @@ func parseJepsen(text string, format Format) (file *File, err error) {
 }
 
 var (
-	ednStart       = lazy.Regexp(`^[\[(]?\s*(;|#_|(#[\w.]+\s*)?\{\s*:|[\])])`)
-	jsonArrayStart = lazy.Regexp(`^\[\s*\{`)
+	ednStart       = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\[(]?\s*(;|#_|(#[\w.]+\s*)?\{\s*:|[\])])`) })
+	jsonArrayStart = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\[\s*\{`) })
 )
 
 func recognize(text string) (Format, error) {
 	body := strings.TrimSpace(text)
 	first, rest, _ := strings.Cut(body, "\n")
-	for commentStart.MatchString(first) && rest != "" {
+	for commentStart().MatchString(first) && rest != "" {
 		body = strings.TrimSpace(rest)
 		first, rest, _ = strings.Cut(body, "\n")
 	}
 	switch {
 	case body == "":
 		return "", errors.New("the input is empty")
-	case ednStart.MatchString(body):
+	case ednStart().MatchString(body):
 		return JepsenEDN, nil
-	case jsonArrayStart.MatchString(body), body[0] == '{' && startsWithJepsenObject(body):
+	case jsonArrayStart().MatchString(body), body[0] == '{' && startsWithJepsenObject(body):
 		return JepsenJSON, nil
 	case body[0] == '{':
 		return NDJSON, nil

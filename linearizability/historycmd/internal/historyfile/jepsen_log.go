@@ -3,9 +3,9 @@ package historyfile
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/base/lazy"
+	"sync"
 )
 
 // A Jepsen log has one line for each event, with the process, type, function, value and an optional error:
@@ -22,29 +22,37 @@ const (
 
 var (
 	// eventLogger ends the prefix of an event.
-	eventLogger = lazy.Regexp(`\bjepsen\.(util|print)[:\s]+(- )?`)
+	eventLogger = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\bjepsen\.(util|print)[:\s]+(- )?`) })
 	// bareEvent matches an event without a prefix.
-	bareEvent = lazy.Regexp(`^(\d+|:nemesis)\s+:` + eventTypes + `\s`)
+	bareEvent = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d+|:nemesis)\s+:` + eventTypes + `\s`) })
 	// eventStart tells an event, even a damaged one, from the other messages of eventLogger.
-	eventStart = lazy.Regexp(`(?i)^(-?\d+|:nemesis)(\s+:|\t|$|[\s,]*:?` + eventTypes + `\b)`)
+	eventStart = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?i)^(-?\d+|:nemesis)(\s+:|\t|$|[\s,]*:?` + eventTypes + `\b)`)
+	})
 	// damagedEvent matches a line with a process and a value, in which the type or the function is recognizable.
-	damagedEvent = lazy.Regexp(`(?i)^-?\d+[\s,]+(:?` + eventTypes + `[\s,]+\S+|\S+[\s,]+:?` + eventFunctions + `)[\s,]+(nil|[-\d\[":])`)
+	damagedEvent = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?i)^-?\d+[\s,]+(:?` + eventTypes + `[\s,]+\S+|\S+[\s,]+:?` + eventFunctions + `)[\s,]+(nil|[-\d\[":])`)
+	})
 	// embeddedEvent finds an event inside other text, where a lost line break or an unknown logger leaves it.
-	embeddedEvent = lazy.Regexp(`(^|\s)\d+\s+:` + eventTypes + `(\s|$)|(?i:(:|\s\d+\s+)` + eventTypes + `\s+:?` + eventFunctions + `\b)`)
+	embeddedEvent = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(^|\s)\d+\s+:` + eventTypes + `(\s|$)|(?i:(:|\s\d+\s+)` + eventTypes + `\s+:?` + eventFunctions + `\b)`)
+	})
 	// openEnded matches the events that are valid, but claim something else, if their end is cut off: a read can lose
 	// digits, and a failed :cas its error.
-	openEnded = lazy.Regexp(`:ok\s+:read\s+[-+]?\d+$|:fail\s+:cas\s+(\[.*\]|nil)\s*$`)
+	openEnded = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`:ok\s+:read\s+[-+]?\d+$|:fail\s+:cas\s+(\[.*\]|nil)\s*$`)
+	})
 	// commentStart matches a comment. Clojure prints no space after the # of an error such as #object[...].
-	commentStart = lazy.Regexp(`^(;|//|#+(\s|$))`)
+	commentStart = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(;|//|#+(\s|$))`) })
 	// messageStart matches the first line of any logger's message.
-	messageStart = lazy.Regexp(`^(\S+\s+){0,3}(TRACE|DEBUG|INFO|WARN|ERROR)\s`)
+	messageStart = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\S+\s+){0,3}(TRACE|DEBUG|INFO|WARN|ERROR)\s`) })
 )
 
 // testStart is the message with which Jepsen begins the operations of a test.
 const testStart = "Relative time begins now"
 
 func looksLikeLog(line string) bool {
-	return embeddedEvent.MatchString(line) || eventStart.MatchString(line) || messageStart.MatchString(line) && strings.Contains(line, "jepsen")
+	return embeddedEvent().MatchString(line) || eventStart().MatchString(line) || messageStart().MatchString(line) && strings.Contains(line, "jepsen")
 }
 
 func (j *jepsenHistory) readLog(text string) error {
@@ -65,8 +73,8 @@ func (j *jepsenHistory) readLog(text string) error {
 // mayBeCut takes a last line without a line break, and reports whether to leave the line out. Jepsen ends every line,
 // but a person may not, so a line with neither a logger's prefix nor the tabs of history.txt is always read.
 func (j *jepsenHistory) mayBeCut(line string) bool {
-	byJepsen := messageStart.MatchString(line) || eventLogger.MatchString(line) || strings.Contains(line, "\t")
-	switch open := openEnded.MatchString(line); {
+	byJepsen := messageStart().MatchString(line) || eventLogger().MatchString(line) || strings.Contains(line, "\t")
+	switch open := openEnded().MatchString(line); {
 	case open && byJepsen:
 		j.CutLine = j.line
 		j.note("line %d has no line break and may be cut off, so it was left out; if the line is complete, add a line break", j.line)
@@ -82,22 +90,22 @@ func (j *jepsenHistory) mayBeCut(line string) bool {
 // contain an event, because a dropped event could change the verdict. inMessage reports whether the next line may
 // continue a message.
 func (j *jepsenHistory) addLine(line string, continues bool) (inMessage bool, err error) {
-	if commentStart.MatchString(line) {
+	if commentStart().MatchString(line) {
 		return continues, nil
 	}
-	if bareEvent.MatchString(line) {
+	if bareEvent().MatchString(line) {
 		return false, j.addFields(line)
 	}
-	if prefix := eventLogger.FindStringIndex(line); prefix != nil {
-		if fields := line[prefix[1]:]; eventStart.MatchString(fields) || damagedEvent.MatchString(fields) || embeddedEvent.MatchString(fields) {
+	if prefix := eventLogger().FindStringIndex(line); prefix != nil {
+		if fields := line[prefix[1]:]; eventStart().MatchString(fields) || damagedEvent().MatchString(fields) || embeddedEvent().MatchString(fields) {
 			return true, j.addFields(fields)
 		}
 	}
-	inMessage = continues || messageStart.MatchString(line)
+	inMessage = continues || messageStart().MatchString(line)
 	switch {
 	case line == "":
 		return inMessage, nil
-	case !inMessage || damagedEvent.MatchString(line) || embeddedEvent.MatchString(line):
+	case !inMessage || damagedEvent().MatchString(line) || embeddedEvent().MatchString(line):
 		return false, j.addFields(line)
 	case strings.HasSuffix(line, testStart) && len(j.History.Operations) > 0:
 		return false, errors.New("a second test begins here; check each test's history separately")
@@ -121,13 +129,13 @@ func (j *jepsenHistory) addFields(fields string) error {
 		}
 	}
 	rest := strings.Trim(fields[r.offset:], ednSpace)
-	if !commentStart.MatchString(rest) {
+	if !commentStart().MatchString(rest) {
 		e.failure = rest
 	}
 	if err := j.add(e); err != nil {
 		return err
 	}
-	if e.failure != "" && (e.kind.name() == "invoke" || e.kind.name() == "ok") || embeddedEvent.MatchString(rest) {
+	if e.failure != "" && (e.kind.name() == "invoke" || e.kind.name() == "ok") || embeddedEvent().MatchString(rest) {
 		return fmt.Errorf("unexpected %s after the value", excerpt(rest))
 	}
 	return nil
