@@ -52,7 +52,7 @@ type stalledJob struct {
 func startStalledJob(t *testing.T, valueBytes int, disableAdmission bool) *stalledJob {
 	var gate sync.RWMutex
 	j := &stalledJob{cluster: newCluster(t, 1, func(cfg *Config) {
-		cfg.seams.FS = gatedDisk{disk.OS{}, &gate}
+		cfg.Seams.FS = gatedDisk{disk.OS{}, &gate}
 		cfg.ElectionMS = 50_000 // no request times out
 		cfg.DisableAdmission = disableAdmission
 	})}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/holdfast-db/holdfast/server/api"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // announce logs the settings that this member starts with.

@@ -143,7 +143,7 @@ func goroutines() uint64 { return uint64(runtime.NumGoroutine()) }
 // client is served meanwhile, and afterwards memory and goroutines are as before.
 func TestBadClientsCostLittle(t *testing.T) {
 	// No timeout removes a bad client or its requests.
-	c := newCluster(t, 1, func(cfg *Config) { cfg.seams.HandshakeTimeout, cfg.seams.ResponseTimeout = time.Hour, time.Hour })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Seams.HandshakeTimeout, cfg.Seams.ResponseTimeout = time.Hour, time.Hour })
 	cli := c.client()
 	value := strings.Repeat("v", mib)
 	if _, err := cli.Put(within(t, poll.Limit), "large", value); err != nil {
@@ -289,7 +289,7 @@ func TestStalledHandshakesAreClosed(t *testing.T) {
 		cfg.ClientTLS = p.issue("member", "127.0.0.1")
 		cfg.ListenClientURLs += "," + https(cfg.ListenClientURLs)
 		cfg.AdvertiseClientURLs = cfg.ListenClientURLs
-		cfg.seams.HandshakeTimeout = timeout
+		cfg.Seams.HandshakeTimeout = timeout
 	})
 	plain, _, _ := strings.Cut(c.configs[0].ListenClientURLs, ",")
 	for _, say := range []string{"P", "PRI * HTT", "GET /health HTTP/1.1\r\nX-", "\x16\x03\x01", http2.ClientPreface} {

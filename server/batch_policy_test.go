@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -23,7 +24,7 @@ func TestBatchPolicySettings(t *testing.T) {
 	} {
 		cfg := DefaultConfig()
 		cfg.BatchPolicy, cfg.Sync.Mode = c.policy, c.sync
-		if set, err := cfg.check(); err != nil && !strings.Contains(err.Error(), c.want) || err == nil && set.BatchPolicy+" "+set.Sync.String() != c.want {
+		if set, err := settings.Check(cfg); err != nil && !strings.Contains(err.Error(), c.want) || err == nil && set.BatchPolicy+" "+set.Sync.String() != c.want {
 			t.Errorf("%q: %v, want %q", c.policy, err, c.want)
 		}
 	}

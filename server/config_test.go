@@ -5,26 +5,26 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // Members and clusters have the ids that etcd derives from the same URLs and token.
 func TestIDsAreEtcds(t *testing.T) {
-	set, err := DefaultConfig().check()
+	set, err := settings.Check(DefaultConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if settings.Hex(set.Member) != "8e9e05c52164694d" || settings.Hex(set.Cluster) != "cdf818194e3a8c32" {
 		t.Errorf("a lone default member is %x of cluster %x", set.Member, set.Cluster)
 	}
-	a := MemberID([]string{"http://b:1", "http://a:1"}, "t")
-	if b := MemberID([]string{"http://a:1", "http://b:1"}, "t"); a != b {
+	a := settings.MemberID([]string{"http://b:1", "http://a:1"}, "t")
+	if b := settings.MemberID([]string{"http://a:1", "http://b:1"}, "t"); a != b {
 		t.Errorf("the order of URLs changes the id: %x, %x", a, b)
 	}
-	if b := MemberID([]string{"http://a:1", "http://b:1"}, "u"); a == b {
+	if b := settings.MemberID([]string{"http://a:1", "http://b:1"}, "u"); a == b {
 		t.Error("the token does not change the id")
 	}
-	if ClusterID([]uint64{1, 2}) != ClusterID([]uint64{2, 1}) {
+	if settings.ClusterID([]uint64{1, 2}) != settings.ClusterID([]uint64{2, 1}) {
 		t.Error("the order of members changes the cluster's id")
 	}
 }
@@ -43,7 +43,7 @@ func TestMembersDeriveSameCluster(t *testing.T) {
 			c.Name, c.InitialAdvertisePeerURLs = "c", "http://10.0.1.3:2380,http://10.0.0.3:2380"
 		}
 		c.InitialCluster = list
-		set, err := c.check()
+		set, err := settings.Check(c)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -119,7 +119,7 @@ func TestConfigErrors(t *testing.T) {
 func TestNearestValueCounts(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.MaxRequestBytes, cfg.MaxConcurrentStreams, cfg.HeartbeatMS, cfg.ElectionMS = 1<<30, 0, 1, 5
-	set, err := cfg.check()
+	set, err := settings.Check(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestHardenedOnlyTightens(t *testing.T) {
 	} {
 		cfg := DefaultConfig()
 		c.edit(&cfg)
-		set, err := cfg.check()
+		set, err := settings.Check(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,7 +166,7 @@ func TestSetMemberLocalAddr(t *testing.T) {
 	} {
 		cfg := DefaultConfig()
 		cfg.FeatureGates, cfg.InitialAdvertisePeerURLs, cfg.InitialCluster = c.gates, c.urls, ""
-		set, err := cfg.check()
+		set, err := settings.Check(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // A member answers hash requests of peers like etcd, including refusals.

@@ -76,7 +76,7 @@ func (c *cluster) ignoreStopErrors() {
 
 // A busy member fails to write a snapshot before the periodic check runs. The process must survive.
 func TestDataDirRemovedUnderLoad(t *testing.T) {
-	c := newCluster(t, 1, func(c *Config) { c.seams.SnapshotLogBytes = 16 << 10 })
+	c := newCluster(t, 1, func(c *Config) { c.Seams.SnapshotLogBytes = 16 << 10 })
 	t.Cleanup(c.ignoreStopErrors)
 	cli, acknowledged := c.client(), int64(0)
 	put := func(timeout time.Duration) error {

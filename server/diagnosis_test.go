@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // awaitTop waits until a member's report of its clients satisfies a condition.
@@ -71,7 +71,7 @@ func TestSlowReaderIsReportedApart(t *testing.T) {
 	putKeys(t, c, 12, 500_000)
 	stalledClient(t, c, 0).calls(1, pb.KV_Range_FullMethodName, allKeys)
 	list := awaitTop(t, c.members[0], func(top *diagnosis.Top) bool { return top.Slow[0].Method == "Range" }).Slow[0]
-	if list.Reader < c.configs[0].seams.WriteStall/2 {
+	if list.Reader < c.configs[0].Seams.WriteStall/2 {
 		t.Errorf("the wait for the reader is missing from %+v", list.Times)
 	}
 	var latency float64

@@ -65,7 +65,7 @@ func TestUnansweredPingIsLogged(t *testing.T) {
 func TestIncompleteRequestIsLogged(t *testing.T) {
 	forEachRPCServer(t, func(t *testing.T, configure func(*Config), log *syncBuffer) {
 		for _, sent := range []string{"P", http2.ClientPreface, "GET /version HTTP/1.1\r\nHost: localhost\r\n"} {
-			c := newCluster(t, 1, configure, func(cfg *Config) { cfg.seams.HandshakeTimeout = 200 * time.Millisecond })
+			c := newCluster(t, 1, configure, func(cfg *Config) { cfg.Seams.HandshakeTimeout = 200 * time.Millisecond })
 			conn, err := net.Dial("tcp", strings.TrimPrefix(c.configs[0].AdvertiseClientURLs, "http://"))
 			if err != nil {
 				t.Fatal(err)

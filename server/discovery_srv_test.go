@@ -49,7 +49,7 @@ func TestClusterFromDNS(t *testing.T) {
 		cfg.DataDir = filepath.Join(t.TempDir(), cfg.Name)
 		client, peer := freeURL(t), freeURL(t)
 		cfg.ListenClientURLs, cfg.AdvertiseClientURLs, cfg.ListenPeerURLs, cfg.InitialAdvertisePeerURLs = client, client, peer, peer
-		cfg.DiscoverySRV, cfg.seams.Names = "example.com", z
+		cfg.DiscoverySRV, cfg.Seams.Names = "example.com", z
 		c.configs[i] = cfg
 		u, err := url.Parse(peer)
 		if err != nil {

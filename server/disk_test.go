@@ -26,7 +26,7 @@ func TestFailedSyncStopsMember(t *testing.T) {
 		}
 		return disk.Fault{}
 	})
-	c := newCluster(t, 1, func(cfg *Config) { cfg.seams.FS, cfg.DataDir = mem, "data" })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Seams.FS, cfg.DataDir = mem, "data" })
 	cli := c.client()
 	ctx := within(t, poll.Limit)
 	acknowledged := 0
@@ -63,7 +63,7 @@ func TestFailedSyncStopsMember(t *testing.T) {
 // has everything acknowledged.
 func TestPowerLossKeepsAcknowledgedWrites(t *testing.T) {
 	mem := disk.NewMem()
-	c := newCluster(t, 1, func(cfg *Config) { cfg.seams.FS, cfg.DataDir, cfg.TestDisk = mem, "data", "powerloss" })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Seams.FS, cfg.DataDir, cfg.TestDisk = mem, "data", "powerloss" })
 	ctx := within(t, poll.Limit)
 	for i := range 20 {
 		if _, err := c.client().Put(ctx, fmt.Sprintf("k%03d", i), "v"); err != nil {
@@ -71,7 +71,7 @@ func TestPowerLossKeepsAcknowledgedWrites(t *testing.T) {
 		}
 	}
 	left := mem.Crash(rand.New(rand.NewPCG(1, 1)), disk.CrashOptions{DropAll: true})
-	other := newCluster(t, 1, func(cfg *Config) { cfg.seams.FS, cfg.DataDir, cfg.TestDisk = left, "data", "powerloss" })
+	other := newCluster(t, 1, func(cfg *Config) { cfg.Seams.FS, cfg.DataDir, cfg.TestDisk = left, "data", "powerloss" })
 	got, err := other.client().Get(ctx, "k", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err != nil || got.Count != 20 {
 		t.Fatalf("after a power loss: %v, %v", got, err)

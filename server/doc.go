@@ -7,7 +7,7 @@
 //
 // # Files by subject
 //
-//   - Configuration: config.go, config_tls.go, names.go (IDs and URLs), seams.go (for tests).
+//   - Configuration: config.go. Package server/settings declares and validates the fields.
 //   - Startup: server.go, start_checks.go, open.go, announce.go; before clients are served, publish.go and join.go.
 //   - Shutdown: stop.go.
 //   - Import and restore: import.go and restore.go, which share install.go and install_marker.go; rehearse.go (a dry
@@ -22,7 +22,6 @@
 //
 // The components are in server/internal. These packages start and run a member:
 //
-//	settings        the validated Config; IDs, URLs, limits
 //	identity        the member and cluster IDs: from its data, a running cluster or flags
 //	datadir         the folder "member": resets, and imports after etcdutl
 //	driver          the goroutines that drive a Replica, and its peer connections

@@ -49,7 +49,7 @@ func TestErrorsKeepTheirPromise(t *testing.T) {
 	noEffect := promisesNoEffect(t)
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.ResponseMemoryBytes, cfg.QuotaBytes = 8*mib, 16*mib
-		cfg.seams.ResponseTimeout, cfg.seams.ResponseBytes = 100*time.Millisecond, 500_000
+		cfg.Seams.ResponseTimeout, cfg.Seams.ResponseBytes = 100*time.Millisecond, 500_000
 	})
 	leader := c.leader()
 	follower := (leader + 1) % 3

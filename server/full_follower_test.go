@@ -16,11 +16,11 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-func inMemory(cfg *Config) { cfg.seams.FS, cfg.DataDir = disk.NewMem(), "data" }
+func inMemory(cfg *Config) { cfg.Seams.FS, cfg.DataDir = disk.NewMem(), "data" }
 
 // fillDisk leaves a member no space beyond the reserve of its WAL, which is at most 32 MiB.
 func (c *cluster) fillDisk(i int) *disk.Mem {
-	mem := c.configs[i].seams.FS.(*disk.Mem)
+	mem := c.configs[i].Seams.FS.(*disk.Mem)
 	mem.SetSpace(mem.Used())
 	return mem
 }
@@ -91,7 +91,7 @@ func TestFullClusterStaysReady(t *testing.T) {
 			putMiB(t, cli, 34)
 		}
 		for i := range size {
-			c.configs[i].seams.FS.(*disk.Mem).SetSpace(0) // a member can't make room either
+			c.configs[i].Seams.FS.(*disk.Mem).SetSpace(0) // a member can't make room either
 		}
 		poll.Until(t, "a refusal", func() bool {
 			return failure(cli.Put(within(t, poll.Limit), "large", strings.Repeat("x", 1<<20))) == rpctypes.ErrNoSpace

@@ -20,7 +20,7 @@ import (
 // FuzzClientPort: after any bytes on the client port the connection ends, and
 // the member goes on. (It does if it answers the next input.)
 func FuzzClientPort(f *testing.F) {
-	c := newCluster(f, 1, func(cfg *Config) { cfg.seams.HandshakeTimeout = time.Hour }) // only the input's end closes a connection
+	c := newCluster(f, 1, func(cfg *Config) { cfg.Seams.HandshakeTimeout = time.Hour }) // only the input's end closes a connection
 	address := strings.TrimPrefix(c.configs[0].ListenClientURLs, "http://")
 	for _, sent := range protocolStarts() {
 		f.Add(sent)

@@ -17,9 +17,9 @@ import (
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
+	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -91,7 +91,7 @@ func newInstallation(command string, cfg Config, file string, o ImportOptions) (
 		return nil, fmt.Errorf("%s does not use discovery, so this member would form a cluster of one: %s", command, listAllMembers)
 	}
 	cfg.InitialClusterState, cfg.DiscoverySRV, cfg.Discovery = "new", "", DefaultConfig().Discovery
-	set, err := cfg.checkFounding()
+	set, err := settings.CheckNew(cfg)
 	if err != nil {
 		return nil, err
 	}

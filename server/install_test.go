@@ -100,7 +100,7 @@ func TestSnapshotRestoreCrashAtEveryOperation(t *testing.T) {
 }
 
 func onDisk(cfg Config, fs disk.FS) Config {
-	cfg.seams.FS = fs
+	cfg.Seams.FS = fs
 	return cfg
 }
 

@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
@@ -281,7 +281,7 @@ func TestJoinRefused(t *testing.T) {
 		{alone, "--initial-cluster lists no other member"},
 		{wrong, "--initial-cluster lists no other member"},
 	} {
-		s, err := tt.cfg.check()
+		s, err := settings.Check(tt.cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -314,7 +314,7 @@ func TestNewClusterWhereOneRuns(t *testing.T) {
 		{"another token", token, "--initial-cluster-token=another"},
 		{"a fourth member", fourth, "the peer is in cluster"},
 	} {
-		s, err := tt.cfg.check()
+		s, err := settings.Check(tt.cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -374,7 +374,7 @@ func TestJoinNeedsQuorum(t *testing.T) {
 	}
 	cfg := c.configs[0]
 	cfg.DataDir, cfg.InitialClusterState = t.TempDir(), "existing"
-	s, err := cfg.check()
+	s, err := settings.Check(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

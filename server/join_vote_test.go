@@ -72,7 +72,7 @@ func startTrappedJoiner(t *testing.T, electionMS int, learner bool) *trappedJoin
 	released := make(chan struct{})
 	j := &trappedJoiner{cluster: c, url: cfg.ListenClientURLs, log: &syncBuffer{}, began: time.Now(), release: sync.OnceFunc(func() { close(released) })}
 	t.Cleanup(j.release)
-	cfg.seams.FS, cfg.ElectionMS = trappedDisk{disk.OS{}, released}, electionMS
+	cfg.Seams.FS, cfg.ElectionMS = trappedDisk{disk.OS{}, released}, electionMS
 	cfg.Logger = slog.New(slog.NewTextHandler(j.log, nil))
 	c.start(i)
 	j.Server = c.members[i]
@@ -165,7 +165,7 @@ func testRejoinKeepsListedState(t *testing.T, served bool) {
 	cfg := &c.configs[2]
 	cfg.ListenClientURLs = freeURL(t)
 	cfg.AdvertiseClientURLs = cfg.ListenClientURLs
-	cfg.seams.FS, cfg.ElectionMS = trappedDisk{disk.NewMem(), released}, patientElectionMS
+	cfg.Seams.FS, cfg.ElectionMS = trappedDisk{disk.NewMem(), released}, patientElectionMS
 	c.start(2)
 	j := &trappedJoiner{Server: c.members[2], cluster: c}
 	c.await("the member's new client URL", func() bool {

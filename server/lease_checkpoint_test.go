@@ -17,7 +17,7 @@ func TestLeaseCheckpoints(t *testing.T) {
 		t.Run(fmt.Sprint("gate ", gate), func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, func(cfg *Config) {
-				cfg.seams.LeaseCheckpoints = 200 * time.Millisecond
+				cfg.Seams.LeaseCheckpoints = 200 * time.Millisecond
 				if gate {
 					cfg.FeatureGates = "LeaseCheckpoint=true,LeaseCheckpointPersist=true"
 				}

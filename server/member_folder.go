@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/recovery"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // memberFolder applies the rules of package datadir to a member's settings.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/state"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // ErrMemberFolder is returned by Start if the folder "member" does not belong to the data beside it.

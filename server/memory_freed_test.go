@@ -27,7 +27,7 @@ func TestCompactionFreesRecoveredData(t *testing.T) {
 	for _, members := range []int{1, 3} {
 		for source, snapshotLogBytes := range map[string]int64{"WAL": 1 << 30, "snapshot": 8 << 20} {
 			t.Run(fmt.Sprint(members, " members, ", source), func(t *testing.T) {
-				c := newCluster(t, members, func(cfg *Config) { cfg.seams.SnapshotLogBytes = snapshotLogBytes })
+				c := newCluster(t, members, func(cfg *Config) { cfg.Seams.SnapshotLogBytes = snapshotLogBytes })
 				ctx, empty := within(t, 5*time.Minute), liveHeap()
 				must := func(_ any, err error) {
 					t.Helper()

@@ -23,7 +23,7 @@ const smallMemory = 16 << 20
 func withMemory(used *atomic.Int64, limits ...int64) func(*Config) {
 	return func(cfg *Config) {
 		cfg.MemoryLimitBytes, limits = limits[0], limits[1:]
-		cfg.seams.MemoryUsage = func() capacity.Usage { return capacity.Usage{Live: used.Load()} }
+		cfg.Seams.MemoryUsage = func() capacity.Usage { return capacity.Usage{Live: used.Load()} }
 	}
 }
 

@@ -18,7 +18,7 @@ func TestDamagedMemberTakesSnapshot(t *testing.T) {
 	t.Parallel()
 	var logs syncBuffer
 	c := newCluster(t, 3, comparingOften, func(cfg *Config) {
-		cfg.seams.SnapshotLogBytes = 8 << 20
+		cfg.Seams.SnapshotLogBytes = 8 << 20
 		cfg.CatchUpEntries, cfg.Logger = 1, slog.New(slog.NewTextHandler(&logs, nil))
 	})
 	for i := range 30 {

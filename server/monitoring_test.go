@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // monitoredCluster runs a test with each gRPC server, and a connection to the first member that doesn't retry.

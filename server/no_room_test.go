@@ -32,8 +32,8 @@ func TestNoRoomToRejoin(t *testing.T) {
 		t.Run(lacks, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, func(cfg *Config) {
-				cfg.seams.SnapshotLogBytes, cfg.CatchUpEntries = tt.snapshotEvery, 1
-				cfg.seams.FS, cfg.DataDir = disk.NewMem(), "data"
+				cfg.Seams.SnapshotLogBytes, cfg.CatchUpEntries = tt.snapshotEvery, 1
+				cfg.Seams.FS, cfg.DataDir = disk.NewMem(), "data"
 			})
 			c.put("before")
 			c.halt(2)
@@ -45,7 +45,7 @@ func TestNoRoomToRejoin(t *testing.T) {
 			}
 			mem := disk.NewMem()
 			tt.fill(mem)
-			c.configs[2].seams.FS = mem
+			c.configs[2].Seams.FS = mem
 			c.start(2)
 			url := c.configs[2].ListenClientURLs
 			c.await("the reason", func() bool {
@@ -69,13 +69,13 @@ func TestFutileTransfersBackOff(t *testing.T) {
 	t.Parallel()
 	logs := &syncBuffer{}
 	c := newCluster(t, 3, inMemory, func(cfg *Config) {
-		cfg.seams.SnapshotLogBytes, cfg.CatchUpEntries = 2<<20, 1
+		cfg.Seams.SnapshotLogBytes, cfg.CatchUpEntries = 2<<20, 1
 		cfg.Logger = slog.New(slog.NewTextHandler(logs, nil))
 	})
 	c.halt(2)
 	putMiB(t, c.client(0, 1), 12)
 	var transfers atomic.Int64
-	mem := c.configs[2].seams.FS.(*disk.Mem)
+	mem := c.configs[2].Seams.FS.(*disk.Mem)
 	mem.SetInjector(func(op disk.Op) disk.Fault {
 		if op.Kind != disk.OpWrite || !strings.HasSuffix(op.Name, ".part") {
 			return disk.Fault{}

@@ -58,7 +58,7 @@ func TestRelayWithMutualTLS(t *testing.T) {
 		}
 		cfg.ClientTLS = cfg.PeerTLS // a detour then needs a verified certificate
 		cfg.ListenClientURLs += "," + https(freeURL(t))
-		cfg.seams.DialPeer = func(ctx context.Context, network, address string) (net.Conn, error) {
+		cfg.Seams.DialPeer = func(ctx context.Context, network, address string) (net.Conn, error) {
 			if host != "127.0.0.3" && !strings.HasPrefix(address, "127.0.0.3:") {
 				return nil, errBlocked
 			}
@@ -101,7 +101,7 @@ func TestRepairWithoutDialing(t *testing.T) {
 	}
 	c.halt(2)
 	overwrite(t, filepath.Join(c.configs[2].DataDir, "0000000000000001.wal"), 20*4096, make([]byte, 3*4096))
-	c.configs[2].seams.DialPeer = func(context.Context, string, string) (net.Conn, error) { return nil, errBlocked }
+	c.configs[2].Seams.DialPeer = func(context.Context, string, string) (net.Conn, error) { return nil, errBlocked }
 	c.start(2)
 	c.ready(2)
 	if started := c.members[2].started; started.DamagedEntries == 0 || started.Rejoined {
@@ -141,7 +141,7 @@ func TestPollsShareOneHandshake(t *testing.T) {
 	t.Parallel()
 	certificate := newTestCerts(t).issue("member", "127.0.0.1", "localhost")
 	secure := overTLS(certificate, certificate)
-	c := newCluster(t, 1, secure, func(cfg *Config) { cfg.seams.HandshakeTimeout = time.Hour })
+	c := newCluster(t, 1, secure, func(cfg *Config) { cfg.Seams.HandshakeTimeout = time.Hour })
 	peer := state.Member{ID: c.members[0].MemberID(), PeerURLs: []string{c.configs[0].InitialAdvertisePeerURLs}}
 	var handshakes atomic.Int64
 	client := newCluster(t, 1, secure).members[0].memberClient()

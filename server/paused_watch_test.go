@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
-func shortStallLimit(cfg *Config) { cfg.seams.WriteStall = 500 * time.Millisecond }
+func shortStallLimit(cfg *Config) { cfg.Seams.WriteStall = 500 * time.Millisecond }
 
 // pullWatch watches all history with gRPC's default message limit. The client takes events only while it calls Recv.
 func pullWatch(t *testing.T, c *cluster) pb.Watch_WatchClient {

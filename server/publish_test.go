@@ -22,7 +22,7 @@ func TestPublishOutlastsTheRequestTimeout(t *testing.T) {
 		}
 		return f
 	})
-	c := newCluster(t, 1, func(cfg *Config) { cfg.seams.FS, cfg.DataDir, cfg.HeartbeatMS, cfg.ElectionMS = mem, "data", 10, 100 })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Seams.FS, cfg.DataDir, cfg.HeartbeatMS, cfg.ElectionMS = mem, "data", 10, 100 })
 	s, ctx := c.members[0], within(t, time.Minute)
 	if s.published(ctx, &state.MemberAttributesRequest{Member: s.MemberID(), Name: "n1", ClientURLs: []string{"http://old:2379"}}) {
 		t.Error("other client URLs count as published")

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/server/internal/front"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // A member that starts has copies of all the process's descriptors for a moment (transport/tcp). Another member in the

@@ -22,7 +22,7 @@ import (
 func TestHugeRangesAreBounded(t *testing.T) {
 	const bound = 64 * mib
 	// The large requests never time out, so a small request that waits behind them fails.
-	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes, cfg.seams.ResponseTimeout = bound, time.Hour })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes, cfg.Seams.ResponseTimeout = bound, time.Hour })
 	putKeys(t, c, 32, mib)
 	s := c.members[0]
 	before := memory()
@@ -68,7 +68,7 @@ func TestHugeRangesAreBounded(t *testing.T) {
 // over gRPC and HTTP, however slow the machine is.
 func TestReadersShareResponseMemory(t *testing.T) {
 	const patience = 2 * time.Minute
-	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes, cfg.seams.ResponseTimeout = 8<<20, patience })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes, cfg.Seams.ResponseTimeout = 8<<20, patience })
 	putKeys(t, c, 12, 256<<10)
 	cli := c.client()
 	failed := make(chan error, 16)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // SalvageOptions say where data is taken from and put.

@@ -21,10 +21,20 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/memguard"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/server/internal/upkeep"
+	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/transport/tcp"
+)
+
+// Errors of Start and of Server.Err, for errors.Is.
+var (
+	// ErrForeign refuses a data directory of etcd.
+	ErrForeign = identity.ErrForeign
+	// ErrInconsistent ends a member whose data differs from that of the others.
+	ErrInconsistent = upkeep.ErrInconsistent
+	// ErrRefused ends a starting member that most members of its own cluster refuse, for a lasting reason.
+	ErrRefused = recovery.ErrRefused
 )
 
 // Server is a running member: its settings, the member itself, and the servers
@@ -63,7 +73,7 @@ type Server struct {
 // returns before the member can serve, which may need the other members (see
 // Ready). Errors are about the configuration, the disk or an address.
 func Start(cfg Config) (*Server, error) {
-	set, err := cfg.check()
+	set, err := settings.Check(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func TestSnapshotIsLoggedWithItsReason(t *testing.T) {
 	var dir string
 	c := newCluster(t, 1, func(cfg *Config) {
 		cfg.Logger = NewLogger(&log, slog.LevelInfo)
-		cfg.seams.SnapshotLogBytes = interval
+		cfg.Seams.SnapshotLogBytes = interval
 		dir = filepath.Join(cfg.DataDir, replica.SnapshotDir)
 	})
 	succeeds(t)(c.client(0).Put(within(t, poll.Limit), "k", strings.Repeat("v", 2*interval)))

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // stalledClient connects to a member with a flow-control window of zero: it takes no response. Like other HTTP
@@ -77,7 +77,7 @@ func watchFromStart() *pb.WatchRequest {
 // none. Its memory is counted and bounded, and other clients are served without waiting.
 func TestStalledClientHurtsNoOther(t *testing.T) {
 	const limit = 16 * mib
-	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes, cfg.seams.ResponseTimeout = limit, time.Hour })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes, cfg.Seams.ResponseTimeout = limit, time.Hour })
 	putKeys(t, c, 100, 100_000)
 	ctx, cli, s := within(t, time.Minute), c.client(), c.members[0]
 	if _, err := cli.Put(ctx, "small", strings.Repeat("v", 60_000)); err != nil {

@@ -30,7 +30,7 @@ func TestBytesWrittenByCause(t *testing.T) {
 		}
 		return disk.Fault{}
 	})
-	c := newCluster(t, 1, func(cfg *Config) { cfg.seams.FS, cfg.DataDir, cfg.SnapshotWALBytes = mem, "data", 1<<20 })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Seams.FS, cfg.DataDir, cfg.SnapshotWALBytes = mem, "data", 1<<20 })
 	const puts, size = 12, 100_000
 	cli, data := c.client(0), make([]byte, size)
 	for range puts {

@@ -84,7 +84,7 @@ func (c *cluster) readOn(i int, key string, limit time.Duration) (string, error)
 }
 
 func comparingOften(cfg *Config) {
-	cfg.seams.HashEntries, cfg.seams.StatesPause = 8, 50*time.Millisecond
+	cfg.Seams.HashEntries, cfg.Seams.StatesPause = 8, 50*time.Millisecond
 }
 
 // A member answers falsely, since its state isn't what its log says. It finds out by
@@ -107,7 +107,7 @@ func TestMemberWithBadMemoryStaysOut(t *testing.T) {
 	var logs syncBuffer
 	pause := 300 * time.Millisecond
 	c := newCluster(t, 3, comparingOften, func(cfg *Config) {
-		cfg.seams.RejoinPauses = []time.Duration{0, pause}
+		cfg.Seams.RejoinPauses = []time.Duration{0, pause}
 		cfg.Logger = slog.New(slog.NewTextHandler(&logs, nil))
 	})
 	for n, key := range []string{"a", "b"} {
@@ -146,7 +146,7 @@ func TestOutvotedMemberDismissesItsClients(t *testing.T) {
 	t.Parallel()
 	const hashEntries = 64
 	var gate sync.RWMutex
-	c := newCluster(t, 3, comparingOften, func(cfg *Config) { cfg.seams.HashEntries = hashEntries })
+	c := newCluster(t, 3, comparingOften, func(cfg *Config) { cfg.Seams.HashEntries = hashEntries })
 	ctx := within(t, poll.Limit)
 	if _, err := c.client(0).Put(ctx, "key", "right value"); err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestOutvotedMemberDismissesItsClients(t *testing.T) {
 	st := c.members[2].Status()
 	c.halt(2)
 	spoilState(t, c.configs[2], st.Member, st.Cluster, "right value", "wrong value")
-	c.configs[2].seams.FS = gatedDisk{disk.OS{}, &gate}
+	c.configs[2].Seams.FS = gatedDisk{disk.OS{}, &gate}
 	c.start(2)
 	c.readyOrEnded(2)
 	bad, healthy, all := c.members[2], c.client(0, 1), c.client(2)

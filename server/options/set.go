@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/internal/machine"
 )
 
 // TestDiskVariable must be "yes" for --test-disk to be accepted, so that a
@@ -87,7 +88,7 @@ func (o Origin) String() string {
 
 // New returns the table with all defaults.
 func New() *Set {
-	s := &Set{Config: server.DefaultConfig(), byName: map[string]*row{}, passedOver: map[string]string{}, parsedAs: map[string]string{}, address: server.MachineAddress}
+	s := &Set{Config: server.DefaultConfig(), byName: map[string]*row{}, passedOver: map[string]string{}, parsedAs: map[string]string{}, address: machine.Address}
 	s.flags = flag.NewFlagSet("etcd", flag.ContinueOnError)
 	s.flags.SetOutput(io.Discard)
 	s.flags.Usage = func() {}

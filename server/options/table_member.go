@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 func member() []Option {
@@ -82,8 +83,8 @@ func memberLimits() []Option {
 			Help: "Close a peer connection on which writes have been blocked for this long; at least 5s.",
 			bind: span(func(c *server.Config) *time.Duration { return &c.RaftWriteTimeout })},
 		{Name: "feature-gates", Class: Adapted, Why: "gates for etcd features that Holdfast doesn't have are accepted without effect",
-			Help: "Features to enable or disable, NAME=true|false,…: " + server.GateHelp() + ".",
-			bind: checked(func(c *server.Config) *string { return &c.FeatureGates }, server.CheckGates)},
+			Help: "Features to enable or disable, NAME=true|false,…: " + settings.GateHelp() + ".",
+			bind: checked(func(c *server.Config) *string { return &c.FeatureGates }, settings.CheckGates)},
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -165,7 +166,7 @@ func urls(f field[string], except ...string) binder {
 		if slices.Contains(except, s) {
 			return nil
 		}
-		return server.CheckURLs(s)
+		return settings.CheckURLs(s)
 	})
 }
 
@@ -182,7 +183,7 @@ func origins(f field[string]) binder {
 				list[i] = u.String()
 			}
 		}
-		return server.CheckURLs(strings.Join(list, ","))
+		return settings.CheckURLs(strings.Join(list, ","))
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // controlVariable turns the test binary into a member. Its value is the address of the control connection, on which
@@ -99,7 +99,7 @@ func runChild(address string) error {
 func (c *child) serve(ctx context.Context) error {
 	cfg := c.Config
 	cfg.Starting = ctx
-	settings.SetSeams(&cfg, settings.Seams{FS: c.disk, DialPeer: c.dialPeer, UnbufferedLog: true})
+	cfg.Seams = settings.Seams{FS: c.disk, DialPeer: c.dialPeer, UnbufferedLog: true}
 	for {
 		s, err := server.Start(cfg)
 		if errors.Is(err, context.Canceled) && ctx.Err() != nil {

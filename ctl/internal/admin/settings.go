@@ -19,7 +19,7 @@ const (
 )
 
 // sharedFlags are the flags that members should agree on, with the effect of a difference. Members report the values
-// (see Settings.Shared in server/internal/settings). Heartbeat intervals matter only in a timingConflict.
+// (see Settings.Shared in server/settings). Heartbeat intervals matter only in a timingConflict.
 var sharedFlags = []struct{ name, effect string }{
 	{quotaFlag, "a write through the member with the smallest quota can raise NOSPACE for the whole cluster"},
 	{electionFlag, "members with a longer timeout notice a silent leader later, and grant longer minimum TTLs"},

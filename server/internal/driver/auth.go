@@ -7,8 +7,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/member/auth"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/token"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // authState holds the data for permission checks on client requests: the users and roles as of the last applied

@@ -6,8 +6,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/server/api"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // Backup implements api.Backend. It returns a reader for a backup in the format of etcd's database file. The file

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // publishDiskFull records for other goroutines whether the WAL's disk is full, and logs each change. It must be

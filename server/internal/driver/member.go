@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/optional"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tracing"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // Member is the interface between the client services and a running cluster member. It holds the Replica, the

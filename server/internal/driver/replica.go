@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // replicaConfig converts the server's settings to a replica.Config.

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // Addresses holds the listeners of a member's client URLs and --listen-metrics-urls. They are bound at the beginning of

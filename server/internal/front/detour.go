@@ -6,7 +6,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/internal/detour"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // ServeDetour serves gRPC on a connection from the peer port, on which a stranded member sends its clients' writes

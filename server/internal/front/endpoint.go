@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // endpoint is a listener for clients. An address that is configured as both http and https serves both; the first byte

@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tracing"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // Front serves clients on a member's addresses.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // Listen binds the addresses of URLs, with TLS for https and unixs.

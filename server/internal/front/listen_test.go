@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // Another listener may share the address only with --socket-reuse-port.

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // splitter shares one port between gRPC and HTTP/1.1, both with and without

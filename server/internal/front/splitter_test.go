@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // flight is what an HTTP/2 client sends first: preface, settings and perhaps a request.

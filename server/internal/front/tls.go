@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/health/certcheck"
 	"github.com/holdfast-db/holdfast/server/internal/certwatch"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // TLS holds the certificates for client and peer connections.

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/gateway"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // webHandler serves the HTTP endpoints of the client URLs: the JSON gateway, probes, metrics and debugging pages.

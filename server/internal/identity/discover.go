@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-db/holdfast/server/internal/discovery"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // discover finds the members of a new cluster if --initial-cluster doesn't list them.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/member/recovery"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // fakeDNS is a name service with fixed records.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/member/state"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // CheckListed warns if --initial-cluster contradicts the cluster's members. The member has data, and so runs without

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/member/state"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 func TestCheckListed(t *testing.T) {

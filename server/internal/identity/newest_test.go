@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // The newest snapshot is lost if neither it nor a newer one is there.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // readmitPath serves two requests. A member that has lost durable state sends a POST to a running member to request

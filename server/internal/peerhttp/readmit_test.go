@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/member/recovery"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
 

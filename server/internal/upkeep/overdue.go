@@ -3,7 +3,7 @@ package upkeep
 import (
 	"time"
 
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // CompactionMark is the store's revision at one of a member's starts. A compactor's samples end with the process, so

@@ -3,7 +3,7 @@ package upkeep
 import (
 	"testing"
 
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // A raised alarm is disarmed after two checks in a row below the limit.

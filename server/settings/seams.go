@@ -39,10 +39,6 @@ type Seams struct {
 	ResponseBytes int64
 }
 
-// SetSeams sets the seams of a *server.Config, which doesn't export them. Package server assigns it, for package
-// servertest.
-var SetSeams func(config any, seams Seams)
-
 // NameService has the DNS queries that --discovery-srv needs.
 type NameService interface {
 	LookupSRV(ctx context.Context, service, proto, name string) (cname string, records []*net.SRV, err error)

@@ -3,7 +3,6 @@ package settings
 import (
 	"errors"
 	"fmt"
-	"math/bits"
 	"net/url"
 	"slices"
 	"strings"
@@ -52,13 +51,6 @@ const (
 	RPCServerGo  = "grpc-go"
 )
 
-// Defaults that the checks use.
-const (
-	DefaultClientURLs = "http://localhost:2379"
-	// DefaultQuotaBytes is 2 GiB, or 512 MiB for a 32-bit process, which can address 3 GiB at most.
-	DefaultQuotaBytes = 512 << 20 << (bits.UintSize / 64 * 2)
-)
-
 // Bounds of settings.
 const (
 	electionMSMax        = 50_000
@@ -94,8 +86,14 @@ func Check(c Config) (*Settings, error) {
 	return s, nil
 }
 
-// DefaultDataDir is etcd's.
-func DefaultDataDir(name string) string { return name + ".etcd" }
+// CheckNew is like Check, but also validates the settings that apply only to a member without data.
+func CheckNew(c Config) (*Settings, error) {
+	s, err := Check(c)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.CheckFounding(MayBeSame)
+}
 
 func (s *Settings) checkTimes() error {
 	switch {

@@ -1,4 +1,4 @@
-package server
+package settings
 
 // TLS has the flags --cert-file and so on for connections with clients, or with
 // the prefix "peer-" for those with other members. Files are PEM (the CRL: DER

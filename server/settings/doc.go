@@ -1,4 +1,5 @@
-// Package settings validates a member's configuration and derives its settings.
+// Package settings declares a member's configuration, validates it, and derives the member's settings. A program that
+// embeds a member uses [Config] and [TLS] through their aliases in package server; the other names may change.
 //
 // [Check] converts a [Config], whose fields correspond to etcd's flags, into [Settings]: it parses
 // URLs, applies limits, resolves feature gates, and derives the member and cluster IDs. Errors name
@@ -9,5 +10,3 @@
 // member's data, or with those assigned by the cluster that the member joins. After startup the
 // settings are immutable.
 package settings
-
-//go:generate go run ./generate
