@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server/offline"
 )
 
 func TestCloneBesideRunningCluster(t *testing.T) {
@@ -89,15 +90,15 @@ func testClone(t *testing.T, production *cluster) {
 func TestCloneCrashAtEveryOperation(t *testing.T) {
 	t.Parallel()
 	m, before := newFolderMember(t, true), disk.NewMem()
-	original, err := Import(onDisk(m.cfg, before), filepath.Join("internal", "datadir", "testdata", "stopped", "snap", "db"), true)
+	original, err := offline.Import(onDisk(m.cfg, before), filepath.Join("offline", "datadir", "testdata", "stopped", "snap", "db"), offline.ImportOptions{Unchecked: true})
 	noError(t, err, m.openOn(before))
 	for k, done := 1, false; !done; k++ {
 		killed := before.Clone()
 		found, err := replica.Salvage(killed, m.Data, m.WAL)
 		noError(t, err)
 		killed.SetInjector(disk.StopAt(k))
-		s := &Server{log: m.cfg.Logger}
-		done = s.clone(killed, m.dirs(), found, recovery.Settings{URLs: []string{"http://127.0.0.1:1"}}) == nil
+		s := offline.Startup{Log: m.cfg.Logger}
+		done = s.Clone(killed, m.dirs(), found, recovery.Settings{URLs: []string{"http://127.0.0.1:1"}}) == nil
 		cut := killed.Crash(rand.New(rand.NewPCG(1, uint64(k))), disk.CrashOptions{})
 		killed.Kill()
 		killed.SetInjector(nil)

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // awaitRemoved waits until a member has noticed the loss, and checks what its clients see.
@@ -39,7 +40,7 @@ func (c *cluster) awaitRemoved(t *testing.T, i int) {
 
 func snapshotRevision(t *testing.T, cli *clientv3.Client) int64 {
 	t.Helper()
-	found, err := VerifySnapshot(fileWith(t, downloadSnapshot(t, cli)))
+	found, err := interchange.Verify(fileWith(t, downloadSnapshot(t, cli)))
 	noError(t, err)
 	return found.Revision
 }

@@ -3,27 +3,21 @@
 //
 // This package sequences startup and shutdown (server.go): it validates the settings, determines
 // the member's identity, recovers the data, binds addresses, serves clients, and finally closes
-// everything. It also has the operations on a stopped member's data: import, restore and recovery.
+// everything. Package server/offline has the operations on a stopped member's data.
 //
 // # Files by subject
 //
 //   - Configuration: config.go. Package server/settings declares and validates the fields.
-//   - Startup: server.go, start_checks.go, open.go, announce.go; before clients are served, publish.go and join.go.
+//   - Startup: server.go, open.go, announce.go; before clients are served, publish.go and join.go.
 //   - Shutdown: stop.go.
-//   - Import and restore: import.go and restore.go, which share install.go and install_marker.go; rehearse.go (a dry
-//     run), import_backlog.go (writes that etcd's database lacks), revision.go (where revisions continue).
-//   - Recovery by an operator: find_data.go and check_data.go (inspect a stopped member), recover.go (continue after a
-//     lost quorum), salvage.go (write the intact data to a file), clone.go (make a separate cluster from a copy).
-//     Package member/recovery decides a member's automatic recovery, and rejoin.go reports the end of a rejoin.
-//   - etcd's folder "member": member_folder.go, member_folder_advice.go.
-//   - Warnings after a restart: newest_snapshot.go, overdue_compaction.go.
+//   - Reports after a restart: newest_snapshot.go, overdue_compaction.go, rejoin.go.
 //
 // # Internal packages
 //
 // The components are in server/internal. These packages start and run a member:
 //
 //	identity        the member and cluster IDs: from its data, a running cluster or flags
-//	datadir         the folder "member": resets, and imports after etcdutl
+//	discovery       the members of a new cluster, from another cluster
 //	driver          the goroutines that drive a Replica, and its peer connections
 //	condition       why a member is unready, refuses a request or ends a stream
 //	peerhttp        requests between members over HTTP
@@ -34,13 +28,14 @@
 //
 //	front           sockets and protocols for clients
 //	rpc             gRPC over HTTP/2
+//	gateway         JSON over HTTP
+//	token           the tokens of logins
 //	optional        the driver's methods beyond api.Backend
 //	budget          response memory, with a share for each client connection
 //	password        password hashes, a few at a time
 //	waitlimit       how long a lease renewal or a login may wait
 //	detour          writes that a member with a hung disk passes to the leader
 //	tlsconf         TLS configurations for listening and dialing
-//	steering        which members the gateway and the gRPC proxy use
 //
 // These packages report to operators:
 //
@@ -48,6 +43,7 @@
 //	logging         log formats and outputs
 //	activity        each client's work, for "holdfast top"
 //	certwatch       warnings about certificates
+//	tracing         OpenTelemetry spans
 //	profiling       Go's profiles over HTTP
 //
 // These packages are small shared utilities:
@@ -57,29 +53,14 @@
 //	machine         calls to the operating system, other than disk and network
 //	stopwatch       durations from the monotonic clock
 //
-// The packages above leave the decisions about consensus, storage and automatic recovery to
-// deterministic code in member/recovery, member/replica and the packages that they
-// import, which include these internal packages:
+// The packages above leave the decisions about consensus, storage and automatic recovery to the
+// deterministic code in the directory member, which the simulator runs too.
 //
-//	admission       which waiting write goes next, and why a write waits
-//	window          how much work admission keeps in flight
-//	snapshotpolicy  when a snapshot is taken, and how the disk is divided
-//	expiry          when a lease expires
-//	statehash       the hash by which members compare their states
-//	sorted          an ordered set with copy-on-write clones
+// # Public subpackages
 //
-// # Core and compatibility packages
-//
-// Three public subpackages form the core of the store:
-//
-//	member/replica   combines Raft, the WAL and the state machine into a member
-//	member/state     the replicated state machine
-//	server/api       etcd's gRPC services
-//
-// The other subpackages exist for compatibility with etcd, and are not needed to understand the
-// request path: auth and token (users), gateway (JSON), interchange (etcd's database file),
-// discovery, tracing, options (flags and files), and grpcproxy and tcpproxy (the binary's proxy
-// modes). Package batch has the batching policies, and servertest starts clusters for tests.
+// Only server/api, which implements etcd's gRPC services, is on the path of a request. The others are
+// settings and options (the configuration, and its flags and files), offline (import, restore and
+// recovery), proxy (the binary's proxy modes), batch (batching policies) and servertest (clusters for tests).
 //
 // # Startup
 //

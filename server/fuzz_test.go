@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/test/fuzz"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // FuzzClientPort: after any bytes on the client port the connection ends, and
@@ -79,7 +80,7 @@ func FuzzConfig(f *testing.F) {
 		c := DefaultConfig()
 		c.DataDir = "d"
 		c.ListenClientURLs, c.AdvertiseClientURLs, c.InitialAdvertisePeerURLs, c.InitialCluster, c.FeatureGates = client, client, peer, cluster, gates
-		s, err := c.checkFounding() // check alone leaves the IDs unset if only a first start would fail
+		s, err := settings.CheckNew(c) // check alone leaves the IDs unset if only a first start would fail
 		if err != nil {
 			if err.Error() == "" {
 				t.Fatal("an error without a text")

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,8 +22,37 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
+
+const (
+	importCommand     = "import"
+	restoreCommand    = "restore"
+	installMarkerFile = "import-incomplete.json"
+	listAllMembers    = "list every member in --initial-cluster, or add --allow-fewer-members if the smaller cluster is intended"
+)
+
+// install performs an import or a restore.
+func install(command string, cfg Config, file string, o offline.ImportOptions) (offline.Imported, error) {
+	if command == importCommand {
+		return offline.Import(cfg, file, o)
+	}
+	restored, err := offline.Restore(cfg, file, o)
+	return restored.Imported, err
+}
+
+// hasWholeMarker reports whether the marker of an installation exists, and isn't torn.
+func hasWholeMarker(fs disk.FS, dir string) bool {
+	file, err := fs.Open(filepath.Join(dir, installMarkerFile))
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	var marker struct{ Command string }
+	return json.NewDecoder(io.NewSectionReader(file, 0, 1<<20)).Decode(&marker) == nil
+}
 
 func noError(t *testing.T, errs ...error) {
 	t.Helper()
@@ -84,7 +114,7 @@ func TestInstallCrashAtEveryOperation(t *testing.T) {
 			}
 			before := disk.NewMem()
 			if c.oldData {
-				_, err := ImportSnapshot(onDisk(cfg, before), file, ImportOptions{})
+				_, err := offline.Import(onDisk(cfg, before), file, offline.ImportOptions{})
 				noError(t, err)
 			}
 			crashInstall(t, c.command, cfg, file, before, false)
@@ -105,7 +135,7 @@ func onDisk(cfg Config, fs disk.FS) Config {
 }
 
 func crashInstall(t *testing.T, command string, cfg Config, file string, before *disk.Mem, movable bool) {
-	options, refusals := ImportOptions{RaiseRevision: 100, MovableFolder: movable}, 0
+	options, refusals := offline.ImportOptions{RaiseRevision: 100, MovableFolder: movable}, 0
 	installed := func(fs disk.FS) bool {
 		found, err := replica.Salvage(fs, cfg.DataDir, cfg.WALDir)
 		return err == nil && found.Revision == 102
@@ -125,7 +155,7 @@ func crashInstall(t *testing.T, command string, cfg Config, file string, before 
 		for _, fs := range []*disk.Mem{killed, cut} {
 			marked := slices.Contains(names(fs), installMarkerFile)
 			advice := "holdfast " + command
-			if movable && markedCommand(fs, cfg.DataDir) != "" {
+			if movable && hasWholeMarker(fs, cfg.DataDir) {
 				advice = "holdfast snapshot restore"
 			}
 			switch {
@@ -152,23 +182,23 @@ func crashInstall(t *testing.T, command string, cfg Config, file string, before 
 func TestInstallLeftovers(t *testing.T) {
 	cfg, content := stoppedWithSnapshot(t, 1)
 	good, bad := fileWith(t, content), fileWith(t, content[1:])
-	if _, err := RestoreSnapshot(cfg, bad); !errors.Is(err, ErrBadSnapshot) {
+	if _, err := offline.Restore(cfg, bad, offline.ImportOptions{}); !errors.Is(err, interchange.ErrBadFile) {
 		t.Fatalf("restore of a bad file: %v", err)
 	}
-	if _, err := Import(cfg, good, false); !errors.Is(err, replica.ErrHasData) {
+	if _, err := offline.Import(cfg, good, offline.ImportOptions{}); !errors.Is(err, replica.ErrHasData) {
 		t.Fatalf("import over a member: %v", err)
 	}
 	noError(t, startError(cfg))
 	for _, leftover := range []string{installMarkerFile, "import-12345.tmp"} { // the second is an older release's
 		cfg.DataDir = t.TempDir()
 		noError(t, os.WriteFile(filepath.Join(cfg.DataDir, leftover), nil, 0o600))
-		if _, err := Import(cfg, bad, false); err == nil {
+		if _, err := offline.Import(cfg, bad, offline.ImportOptions{}); err == nil {
 			t.Fatal("a bad file was imported")
 		}
 		if err := startError(cfg); !errors.Is(err, ErrImportIncomplete) {
 			t.Fatalf("%s, after a failed second attempt: %v", leftover, err)
 		}
-		_, err := Import(cfg, good, false)
+		_, err := offline.Import(cfg, good, offline.ImportOptions{})
 		noError(t, err, startError(cfg))
 		if _, err := os.Stat(filepath.Join(cfg.DataDir, leftover)); err == nil {
 			t.Errorf("%s is still there", leftover)
@@ -182,13 +212,13 @@ func TestInstallGzip(t *testing.T) {
 	w := gzip.NewWriter(&packed)
 	_, err := w.Write(content)
 	noError(t, err, w.Close())
-	want, err := RestoreSnapshot(cfg, fileWith(t, content))
+	want, err := offline.Restore(cfg, fileWith(t, content), offline.ImportOptions{})
 	noError(t, err)
-	if got, err := RestoreSnapshot(cfg, fileWith(t, packed.Bytes())); err != nil || got.Imported != want.Imported {
+	if got, err := offline.Restore(cfg, fileWith(t, packed.Bytes()), offline.ImportOptions{}); err != nil || got.Imported != want.Imported {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 	for _, size := range []int{2, packed.Len() / 2, packed.Len() - 1} {
-		if _, err := RestoreSnapshotWith(cfg, fileWith(t, packed.Bytes()[:size]), ImportOptions{Unchecked: true}); !errors.Is(err, ErrBadSnapshot) {
+		if _, err := offline.Restore(cfg, fileWith(t, packed.Bytes()[:size]), offline.ImportOptions{Unchecked: true}); !errors.Is(err, interchange.ErrBadFile) {
 			t.Errorf("truncated to %d bytes: %v", size, err)
 		}
 	}
@@ -215,12 +245,12 @@ func TestInstallRefusesSmallerCluster(t *testing.T) {
 		cfg := member
 		cfg.DataDir, cfg.InitialCluster = t.TempDir(), ""
 		c.edit(&cfg)
-		got, err := install(c.command, cfg, file, ImportOptions{})
+		got, err := install(c.command, cfg, file, offline.ImportOptions{})
 		if c.refused {
 			if err == nil || !strings.Contains(err.Error(), listAllMembers) {
 				t.Errorf("%s: want a refusal, got %v", name, err)
 			}
-			got, err = install(c.command, cfg, file, ImportOptions{AllowFewerMembers: true})
+			got, err = install(c.command, cfg, file, offline.ImportOptions{AllowFewerMembers: true})
 		}
 		if err != nil || got.FormerVoters != 3 {
 			t.Errorf("%s: %+v, %v", name, got, err)
@@ -239,7 +269,7 @@ func TestImportIntoEtcdDirectory(t *testing.T) {
 	database := datadir.Dirs{Data: cfg.DataDir}.Database()
 	noError(t, os.MkdirAll(filepath.Dir(database), 0o700), os.WriteFile(database, content, 0o600))
 	awaitLaterFileTime(t, database)
-	_, err := Import(cfg, database, false)
+	_, err := offline.Import(cfg, database, offline.ImportOptions{})
 	noError(t, err, startError(cfg))
 	if !strings.Contains(log.String(), "etcd's member folder predates") {
 		t.Errorf("no warning in\n%s", &log)
@@ -269,9 +299,9 @@ func awaitLaterFileTime(t *testing.T, name string) {
 func TestInstallWithoutWALDir(t *testing.T) {
 	forgot, content := stoppedWithSnapshot(t, 1)
 	file := fileWith(t, content)
-	_, err := SetDataAside(DataDirs{Data: forgot.DataDir})
+	_, err := offline.SetDataAside(offline.DataDirs{Data: forgot.DataDir})
 	noError(t, err)
-	_, err = RestoreSnapshot(forgot, file) // an emptied directory needs no flag
+	_, err = offline.Restore(forgot, file, offline.ImportOptions{}) // an emptied directory needs no flag
 	noError(t, err)
 
 	forgot.DataDir = t.TempDir()
@@ -279,7 +309,7 @@ func TestInstallWithoutWALDir(t *testing.T) {
 	member.WALDir = t.TempDir()
 	noError(t, startError(member))
 	for _, command := range []string{restoreCommand, importCommand} {
-		if _, err := install(command, forgot, file, ImportOptions{}); err == nil || !strings.Contains(err.Error(), "add the member's --wal-dir") {
+		if _, err := install(command, forgot, file, offline.ImportOptions{}); err == nil || !strings.Contains(err.Error(), "add the member's --wal-dir") {
 			t.Errorf("%s: %v", command, err)
 		}
 	}
@@ -288,11 +318,11 @@ func TestInstallWithoutWALDir(t *testing.T) {
 	noError(t, startError(member)) // a copy of the same WAL is accepted
 
 	forgot.WALDir = forgot.DataDir
-	_, err = RestoreSnapshot(forgot, file)
+	_, err = offline.Restore(forgot, file, offline.ImportOptions{})
 	noError(t, err)
 	if err := startError(member); err == nil || !strings.Contains(err.Error(), "hold different WALs") {
 		t.Errorf("start with two WALs: %v", err)
 	}
-	_, err = RestoreSnapshot(member, file)
+	_, err = offline.Restore(member, file, offline.ImportOptions{})
 	noError(t, err, startError(member))
 }

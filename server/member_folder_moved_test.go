@@ -11,15 +11,17 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
 // restoreMovable does the work of "snapshot restore". The snapshot has revision 2, and its key k is "v".
-func (m *folderMember) restoreMovable(raise uint64) Imported {
+func (m *folderMember) restoreMovable(raise uint64) offline.Imported {
 	cfg := m.cfg
 	cfg.InitialClusterToken = "only-for-the-restore"
-	database := filepath.Join("internal", "datadir", "testdata", "restored", "snap", "db")
-	got, err := ImportSnapshot(cfg, database, ImportOptions{Unchecked: true, MovableFolder: true, RaiseRevision: raise})
+	database := filepath.Join("offline", "datadir", "testdata", "restored", "snap", "db")
+	got, err := offline.Import(cfg, database, offline.ImportOptions{Unchecked: true, MovableFolder: true, RaiseRevision: raise})
 	noError(m.T, err)
 	return got
 }
@@ -37,12 +39,14 @@ func (m *folderMember) takeFolder(from *folderMember) {
 }
 
 // servesRestore expects the restore's data, IDs and revision, and that a restart keeps a later write.
-func (m *folderMember) servesRestore(want Imported) {
+func (m *folderMember) servesRestore(want offline.Imported) {
 	m.Helper()
 	m.serves("v", "new")
 	m.serves("new", "new")
+	found, err := replica.Salvage(m.FS, m.Data, m.WAL)
+	noError(m.T, err)
+	revision := found.Revision
 	id, err := wal.Identify(m.FS, m.WAL)
-	revision := m.dirs().dataRevision(m.FS)
 	if err != nil || id.Member != want.Member || id.Cluster != want.Cluster || revision != want.Revision+2 || m.HasSeed() {
 		m.Fatalf("%+v, revision %d, seed %v, %v; want two puts after %+v", id, revision, m.HasSeed(), err, want)
 	}

@@ -16,8 +16,10 @@ import (
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
+	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -46,7 +48,7 @@ func (m *folderMember) listening() Config {
 	return cfg
 }
 
-func (m *folderMember) dirs() DataDirs { return DataDirs{Data: m.Data, Log: m.WAL} }
+func (m *folderMember) dirs() offline.DataDirs { return offline.DataDirs{Data: m.Data, Log: m.WAL} }
 
 // serves starts the member, expects a value under the key k, and replaces the value.
 func (m *folderMember) serves(want, next string) {
@@ -105,7 +107,7 @@ func (m *folderMember) follow(advice string) {
 		case "mv":
 			err = os.Rename(words[1], words[2])
 		default:
-			_, err = SetDataAside(m.dirs())
+			_, err = offline.SetDataAside(m.dirs())
 		}
 		noError(m.T, err)
 	}
@@ -124,7 +126,7 @@ func (m *folderMember) removeFolder() { noError(m.T, os.RemoveAll(m.Folder())) }
 // addEtcdFiles copies a folder that etcd has written over the member folder.
 func (m *folderMember) addEtcdFiles(name string) {
 	noError(m.T, os.RemoveAll(filepath.Join(m.Folder(), "snap")), os.RemoveAll(filepath.Join(m.Folder(), "wal")),
-		os.CopyFS(m.Folder(), os.DirFS(filepath.Join("internal", "datadir", "testdata", name))))
+		os.CopyFS(m.Folder(), os.DirFS(filepath.Join("offline", "datadir", "testdata", name))))
 }
 
 // openAsRelease opens the WAL without a look at the folder, as a released version does.
@@ -136,7 +138,7 @@ func (m *folderMember) openAsRelease() {
 
 func (m *folderMember) backup() string {
 	file := filepath.Join(m.TempDir(), "backup.db")
-	_, err := Salvage(m.dirs(), SalvageOptions{File: file})
+	_, err := offline.Salvage(m.dirs(), offline.SalvageOptions{File: file})
 	noError(m.T, err)
 	return file
 }
@@ -160,14 +162,14 @@ var folderStories = map[string]func(m *folderMember){
 	"reset, --wal-dir": func(m *folderMember) {
 		m.notice("")
 		m.removeFolder()
-		if c, err := CheckData(m.dirs()); err != nil || c.Keys != 1 || !strings.Contains(c.FolderNotice, "resets") {
+		if c, err := offline.CheckData(m.dirs()); err != nil || c.Keys != 1 || !strings.Contains(c.FolderNotice, "resets") {
 			m.Fatalf("check: %+v, %v", c, err)
 		}
 		m.serves("", "new")
 		m.serves("new", "new")
-		old, err := FindData(filepath.Join(m.Data, "before-recovery", "1"), m.WAL)
+		old, err := offline.FindData(filepath.Join(m.Data, "before-recovery", "1"), m.WAL)
 		noError(m.T, err)
-		if c, err := CheckData(old); err != nil || c.Keys != 1 || c.FolderNotice != "" {
+		if c, err := offline.CheckData(old); err != nil || c.Keys != 1 || c.FolderNotice != "" {
 			m.Fatalf("check of the old data: %+v, %v", c, err)
 		}
 	},
@@ -182,8 +184,12 @@ var folderStories = map[string]func(m *folderMember){
 		file := m.backup()
 		for name, command := range map[string]func(){
 			"start":   func() { m.serves("old", "old") }, // as after release 0.9, or a script that removes only member/wal
-			"restore": func() { _, err := RestoreSnapshot(m.cfg, file); noError(m.T, err) },
-			"import":  func() { m.removeFolder(); _, err := Import(m.cfg, file, false); noError(m.T, err) },
+			"restore": func() { _, err := offline.Restore(m.cfg, file, offline.ImportOptions{}); noError(m.T, err) },
+			"import": func() {
+				m.removeFolder()
+				_, err := offline.Import(m.cfg, file, offline.ImportOptions{})
+				noError(m.T, err)
+			},
 		} {
 			noError(m.T, os.Remove(filepath.Join(m.Folder(), "wal"))) // fails unless the directory is empty
 			command()
@@ -195,7 +201,7 @@ var folderStories = map[string]func(m *folderMember){
 	"WAL in the folder, etcd's database beside the data": func(m *folderMember) {
 		m = m.withWALInFolder()
 		m.serves("", "old")
-		noError(m.T, os.CopyFS(m.Folder(), os.DirFS(filepath.Join("internal", "datadir", "testdata", "stopped"))))
+		noError(m.T, os.CopyFS(m.Folder(), os.DirFS(filepath.Join("offline", "datadir", "testdata", "stopped"))))
 		m.follow(m.refuses(ErrForeign)[0])
 		m.serves("old", "new")
 	},
@@ -203,7 +209,7 @@ var folderStories = map[string]func(m *folderMember){
 		m = m.withWALInFolder()
 		m.addEtcdFiles("stopped")
 		_, afterImport, _ := strings.Cut(m.refuses(ErrForeign)[0], " && ")
-		_, err := Import(m.cfg, m.Database(), true)
+		_, err := offline.Import(m.cfg, m.Database(), offline.ImportOptions{Unchecked: true})
 		noError(m.T, err)
 		m.follow(afterImport)
 		m.serves("later", "new")
@@ -215,9 +221,9 @@ var folderStories = map[string]func(m *folderMember){
 		noError(m.T, os.Remove(m.Marker()))
 		m.follow(m.refuses(ErrMemberFolder)[1])
 		m.serves("", "new")
-		old, err := FindData(filepath.Join(m.Data, "before-recovery", "1"), m.WAL)
+		old, err := offline.FindData(filepath.Join(m.Data, "before-recovery", "1"), m.WAL)
 		noError(m.T, err)
-		if c, err := CheckData(old); err != nil || c.Keys != 1 {
+		if c, err := offline.CheckData(old); err != nil || c.Keys != 1 {
 			m.Fatalf("check of the old data: %+v, %v", c, err)
 		}
 	},
@@ -242,7 +248,7 @@ var folderStories = map[string]func(m *folderMember){
 		m.serves("", "new")
 	},
 	"reset after failed starts": func(m *folderMember) {
-		_, err := RestoreSnapshot(m.cfg, m.backup())
+		_, err := offline.Restore(m.cfg, m.backup(), offline.ImportOptions{})
 		noError(m.T, err, os.RemoveAll(filepath.Join(m.Data, replica.SnapshotDir)))
 		for range 2 {
 			if startError(m.listening()) == nil {
@@ -295,7 +301,7 @@ var folderStories = map[string]func(m *folderMember){
 	},
 	"committed write only in etcd's WAL": func(m *folderMember) {
 		m.addEtcdFiles("stopped")
-		older, err := os.ReadFile(filepath.Join("internal", "datadir", "testdata", "restored", "snap", "db"))
+		older, err := os.ReadFile(filepath.Join("offline", "datadir", "testdata", "restored", "snap", "db"))
 		noError(m.T, err, os.WriteFile(m.Database(), older, 0o600))
 		if command := m.refuses(ErrForeign)[1]; !strings.Contains(command, "--allow-missing-writes") {
 			m.Errorf("%s would be refused, after moving etcd's folder", command)
@@ -304,12 +310,12 @@ var folderStories = map[string]func(m *folderMember){
 	"commands override a removal, --wal-dir": func(m *folderMember) {
 		file := m.backup()
 		for _, command := range []func() error{
-			func() error { _, err := Recover(m.dirs(), false); return err },
-			func() error { _, err := RestoreSnapshot(m.cfg, file); return err },
-			func() error { _, err := Import(m.cfg, file, false); return err },
+			func() error { _, err := offline.Recover(m.dirs(), offline.RecoverOptions{}); return err },
+			func() error { _, err := offline.Restore(m.cfg, file, offline.ImportOptions{}); return err },
+			func() error { _, err := offline.Import(m.cfg, file, offline.ImportOptions{}); return err },
 		} {
 			m.removeFolder()
-			_, err := PlanRecovery(m.dirs())
+			_, err := offline.PlanRecovery(m.dirs())
 			noError(m.T, err)
 			m.notice("resets")
 			noError(m.T, command())
@@ -325,7 +331,7 @@ var folderStories = map[string]func(m *folderMember){
 			m.serves("new", "new")
 			m.hasSetAside(round)
 		}
-		_, err := RestoreSnapshot(m.cfg, m.backup()) // the imported files are no obstacle
+		_, err := offline.Restore(m.cfg, m.backup(), offline.ImportOptions{}) // the imported files are no obstacle
 		noError(m.T, err, startError(m.listening()), os.RemoveAll(filepath.Join(m.Folder(), "snap")))
 		m.serves("new", "new")
 	},
@@ -342,7 +348,7 @@ var folderStories = map[string]func(m *folderMember){
 		m.removeFolder()
 		m.addEtcdFiles("restored")
 		m.serves("v", "new")
-		_, err := SetDataAside(m.dirs())
+		_, err := offline.SetDataAside(m.dirs())
 		noError(m.T, err)
 		m.serves("", "new")
 	},
@@ -366,7 +372,7 @@ var folderStories = map[string]func(m *folderMember){
 		fresh := newFolderMember(m.T, false)
 		noError(m.T, os.Symlink(m.TempDir(), fresh.Folder()))
 		fresh.refuses(ErrMemberFolder)
-		if _, err := Import(fresh.cfg, m.backup(), false); !errors.Is(err, ErrMemberFolder) {
+		if _, err := offline.Import(fresh.cfg, m.backup(), offline.ImportOptions{}); !errors.Is(err, ErrMemberFolder) {
 			m.Errorf("import: %v", err)
 		}
 		fresh.cfg.DataDir, fresh.cfg.WALDir = filepath.Join(fresh.Folder(), "holdfast"), ""
@@ -375,7 +381,7 @@ var folderStories = map[string]func(m *folderMember){
 	"import in place, then changed file times": func(m *folderMember) {
 		m = newFolderMember(m.T, false)
 		m.addEtcdFiles("stopped")
-		_, err := Import(m.cfg, m.Database(), true)
+		_, err := offline.Import(m.cfg, m.Database(), offline.ImportOptions{Unchecked: true})
 		noError(m.T, err, os.Chmod(m.Database(), 0o660), os.Chmod(m.Folder(), 0o770), os.Chtimes(m.Database(), time.Now(), time.Now()))
 		m.serves("later", "new")
 		m.serves("new", "new")
@@ -404,7 +410,7 @@ var folderStories = map[string]func(m *folderMember){
 		if err := startError(m.listening()); !strings.Contains(fmt.Sprint(err), "copied while the member ran") {
 			m.Fatal(err)
 		}
-		_, err = Recover(m.dirs(), true)
+		_, err = offline.Recover(m.dirs(), offline.RecoverOptions{AcceptLoss: true})
 		noError(m.T, err)
 		m.serves("old", "new")
 	},
@@ -482,13 +488,13 @@ func TestMemberFolderCrashAtEveryOperation(t *testing.T) {
 
 // openOn performs the disk operations of a start, without sockets and with small segments.
 func (m *folderMember) openOn(fs disk.FS) error {
-	set, err := m.cfg.checkFounding()
+	set, err := settings.CheckNew(m.cfg)
 	noError(m.T, err)
-	s := &Server{settings: set, log: m.cfg.Logger, fs: fs}
-	if err := errors.Join(fs.MkdirAll(m.Data), fs.MkdirAll(m.WAL), s.checkDataDir()); err != nil {
+	s := offline.Startup{FS: fs, Settings: set, Log: m.cfg.Logger}
+	if err := errors.Join(fs.MkdirAll(m.Data), fs.MkdirAll(m.WAL), s.CheckDataDir()); err != nil {
 		return err
 	}
-	if err := s.settleMemberFolder(); err != nil {
+	if err := s.SettleMemberFolder(); err != nil {
 		return err
 	}
 	c := replica.DefaultConfig()
@@ -501,7 +507,7 @@ func (m *folderMember) openOn(fs disk.FS) error {
 	if err != nil {
 		return err
 	}
-	s.markAfterStart(true)
+	s.MarkAfterStart(true)
 	return r.Close()
 }
 
@@ -512,8 +518,8 @@ type folderCrash struct {
 
 func (c *folderCrash) prepare(m *folderMember) {
 	if c.old {
-		database := filepath.Join("internal", "datadir", "testdata", "stopped", "snap", "db") // revision 3; "restored" has 2
-		_, err := Import(onDisk(m.cfg, m.FS), database, true)
+		database := filepath.Join("offline", "datadir", "testdata", "stopped", "snap", "db") // revision 3; "restored" has 2
+		_, err := offline.Import(onDisk(m.cfg, m.FS), database, offline.ImportOptions{Unchecked: true})
 		noError(m.T, err, m.openOn(m.FS))
 	}
 	if c.released || c.removed {

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/front"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
+	"github.com/holdfast-db/holdfast/server/offline"
 )
 
 // prepare makes the directories and reads the certificates.
@@ -31,7 +32,7 @@ func (s *Server) prepare() (err error) {
 			return fmt.Errorf("data directory: %w", err)
 		}
 	}
-	if err := s.checkDataDir(); err != nil {
+	if err := s.startup().CheckDataDir(); err != nil {
 		return err
 	}
 	s.warnOpenDir()
@@ -45,10 +46,10 @@ func (s *Server) openMember(addresses *front.Addresses) (err error) {
 	if s.member, err = driver.New(s.settings, s.log, s.metrics, s.tracer, s.stopRemoved); err != nil {
 		return err
 	}
-	if err := s.settleMemberFolder(); err != nil {
+	if err := s.startup().SettleMemberFolder(); err != nil {
 		return err
 	}
-	defer func() { s.markAfterStart(err == nil) }()
+	defer func() { s.startup().MarkAfterStart(err == nil) }()
 	finder := identity.Finder{Settings: s.settings, Peers: s.peerClient(), Log: s.log, Say: addresses.Say, Listen: s.listenPeers}
 	set, err := finder.Prepare(s.fs)
 	if err != nil {
@@ -56,9 +57,9 @@ func (s *Server) openMember(addresses *front.Addresses) (err error) {
 	}
 	set.Damaged = s.metrics.LogDamaged
 	return s.member.Open(s.fs, func(cfg replica.Config) (_ *recovery.Started, err error) {
-		cfg.RevisionFloor = revisionFloor(time.Now())
-		if s.started, err = s.startOrClone(finder.Host(), set, cfg); err != nil {
-			return nil, s.explainMixedCopy(err)
+		cfg.RevisionFloor = offline.RevisionFloor(time.Now())
+		if s.started, err = s.startup().StartOrClone(finder.Host(), set, cfg); err != nil {
+			return nil, s.startup().ExplainMixedCopy(err)
 		}
 		if !s.started.Rejoined { // otherwise the new WAL is complete later (reportRejoined)
 			s.metrics.LogHealed(s.started.DamagedEntries)
@@ -66,6 +67,10 @@ func (s *Server) openMember(addresses *front.Addresses) (err error) {
 		s.settings.Member, s.settings.Cluster = uint64(s.started.Config.Member), s.started.Config.Cluster
 		return s.started, nil
 	})
+}
+
+func (s *Server) startup() offline.Startup {
+	return offline.Startup{FS: s.fs, Settings: s.settings, Log: s.log}
 }
 
 func (s *Server) listenPeers() ([]net.Listener, error) {

@@ -3,26 +3,10 @@ package server
 import (
 	"os"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/server/offline"
 )
-
-func TestRevisionFloorHasAtMost14Digits(t *testing.T) {
-	year := func(y int) time.Time { return time.Date(y, time.June, 1, 0, 0, 0, 0, time.UTC) }
-	for y := 2027; y <= 2139; y++ {
-		if before, now := revisionFloor(year(y-1)), revisionFloor(year(y)); now <= before || now >= 1e14 {
-			t.Fatalf("year %d: %d after %d", y, now, before)
-		}
-	}
-	for _, y := range []int{1, 1970, 2026, 2100, 2141, 2400, 9999} {
-		for _, earlier := range []int64{0, 5, 3e13, 9e13} {
-			if floor := floorAbove(earlier, year(y)); floor <= earlier || floor >= 1e14 {
-				t.Errorf("year %d, earlier revision %d: floor %d", y, earlier, floor)
-			}
-		}
-	}
-}
 
 // aheadOfClock is a revision that the clock reading reaches in 2127.
 const aheadOfClock = 8e13
@@ -48,10 +32,10 @@ func TestRestoreExceedsAnyMembersEarlierData(t *testing.T) {
 	c.stop()
 	noError(t, os.RemoveAll(c.configs[0].DataDir), os.RemoveAll(c.configs[1].DataDir))
 	c.configs[0].ElectionMS = 50_000
-	_, err := ImportSnapshot(c.configs[0], file, ImportOptions{RaiseRevision: aheadOfClock})
+	_, err := offline.Import(c.configs[0], file, offline.ImportOptions{RaiseRevision: aheadOfClock})
 	noError(t, err)
 	for _, cfg := range c.configs {
-		_, err := RestoreSnapshot(cfg, file)
+		_, err := offline.Restore(cfg, file, offline.ImportOptions{})
 		noError(t, err)
 	}
 	if got := c.revisionAfterStart(t); got <= aheadOfClock || got >= 1e14 {
@@ -63,8 +47,8 @@ func TestRevisionsRiseAheadOfClock(t *testing.T) {
 	c := newCluster(t, 1)
 	file := fileWith(t, downloadSnapshot(t, c.client(0)))
 	c.stop()
-	cfg, dirs := c.configs[0], DataDirs{Data: c.configs[0].DataDir}
-	restore := func() error { _, err := RestoreSnapshot(cfg, file); return err }
+	cfg, dirs := c.configs[0], offline.DataDirs{Data: c.configs[0].DataDir}
+	restore := func() error { _, err := offline.Restore(cfg, file, offline.ImportOptions{}); return err }
 	seen := int64(0)
 	check := func(step string, rise int64, errs ...error) {
 		t.Helper()
@@ -75,12 +59,12 @@ func TestRevisionsRiseAheadOfClock(t *testing.T) {
 		}
 		seen = got
 	}
-	_, err := RestoreSnapshotWith(cfg, file, ImportOptions{RaiseRevision: aheadOfClock})
+	_, err := offline.Restore(cfg, file, offline.ImportOptions{RaiseRevision: aheadOfClock})
 	check("raised restore", aheadOfClock, err)
 	check("two restores without a start", 0, restore(), restore())
-	_, err = SetDataAside(dirs)
+	_, err = offline.SetDataAside(dirs)
 	check("restore beside set-aside data", 0, err, restore())
-	_, err = RecoverWith(dirs, RecoverOptions{RaiseRevision: 1e12})
+	_, err = offline.Recover(dirs, offline.RecoverOptions{RaiseRevision: 1e12})
 	check("raised recovery", 1e12, err)
 	c.configs[0].ForceNewCluster = true
 	check("forced start after a restore", 0, restore())
@@ -89,8 +73,8 @@ func TestRevisionsRiseAheadOfClock(t *testing.T) {
 func TestRestoreReportsThatRevisionsMayRepeat(t *testing.T) {
 	cfg, content := stoppedWithSnapshot(t, 1)
 	behind, ahead := fileWith(t, content), t.TempDir()+"/ahead.db"
-	_, err := RestoreSnapshotWith(cfg, behind, ImportOptions{RaiseRevision: aheadOfClock})
-	_, saveErr := Salvage(DataDirs{Data: cfg.DataDir}, SalvageOptions{File: ahead})
+	_, err := offline.Restore(cfg, behind, offline.ImportOptions{RaiseRevision: aheadOfClock})
+	_, saveErr := offline.Salvage(offline.DataDirs{Data: cfg.DataDir}, offline.SalvageOptions{File: ahead})
 	noError(t, err, saveErr)
 	for name, c := range map[string]struct {
 		file, dir string
@@ -103,7 +87,7 @@ func TestRestoreReportsThatRevisionsMayRepeat(t *testing.T) {
 		"no bound":       {ahead, t.TempDir(), 0, true},
 	} {
 		cfg.DataDir = c.dir
-		if r, err := RestoreSnapshotWith(cfg, c.file, ImportOptions{RaiseRevision: c.raise}); err != nil || r.RevisionsMayRepeat != c.want {
+		if r, err := offline.Restore(cfg, c.file, offline.ImportOptions{RaiseRevision: c.raise}); err != nil || r.RevisionsMayRepeat != c.want {
 			t.Errorf("%s: %+v, %v", name, r, err)
 		}
 	}

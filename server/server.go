@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/server/internal/upkeep"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
@@ -31,6 +32,10 @@ import (
 var (
 	// ErrForeign refuses a data directory of etcd.
 	ErrForeign = identity.ErrForeign
+	// ErrImportIncomplete refuses a start while an import or a restore has not finished.
+	ErrImportIncomplete = offline.ErrImportIncomplete
+	// ErrMemberFolder refuses a start if the folder "member" does not belong to the data beside it.
+	ErrMemberFolder = offline.ErrMemberFolder
 	// ErrInconsistent ends a member whose data differs from that of the others.
 	ErrInconsistent = upkeep.ErrInconsistent
 	// ErrRefused ends a starting member that most members of its own cluster refuse, for a lasting reason.

@@ -23,7 +23,7 @@ var (
 	// messagesOf lists the commands that print a file's messages. Each must accept the flags named there.
 	messagesOf = map[string][]string{
 		"server/offline/interchange/digest.go": {"import", "restore"},
-		"server/install.go":                    {"import", "restore"},
+		"server/offline/install.go":            {"import", "restore"},
 		"server/install_marker.go":             {"import"},
 	}
 	// txnSyntax lists the files that also name the flags of a request in the input of txn.

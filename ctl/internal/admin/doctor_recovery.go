@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
-	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -32,7 +32,7 @@ func (d *doctor) checkRecovery() {
 }
 
 func (d *doctor) checkMemberFolder() {
-	notice, _ := server.DataDirs{Data: d.dataDir(), Log: d.config.WALDir}.FolderNotice() // checkDisk reports an unreadable directory
+	notice, _ := offline.DataDirs{Data: d.dataDir(), Log: d.config.WALDir}.FolderNotice() // checkDisk reports an unreadable directory
 	if notice != "" {
 		d.add(levelWarning, "disk", notice, "make sure that this is intended before you start the member")
 	}

@@ -88,7 +88,7 @@ func describeSplit(rows []memberStatus) string {
 	return fmt.Sprintf("%d leaders accept writes independently, each with its own quorum: %s", len(sides), strings.Join(texts, "; "))
 }
 
-// recoveredRevisionMin is a lower bound of the revision after holdfast restore or recover (server/revision.go).
+// recoveredRevisionMin is a lower bound of the revision after holdfast restore or recover (server/offline/revision.go).
 const recoveredRevisionMin = 1e9
 
 // recovered reports whether the listed cluster is known to continue earlier data. Otherwise its members may have

@@ -103,7 +103,7 @@ func (h *History) passed(revision int64) bool {
 	return revision != 0 && h.files[0].From.Revision <= revision && revision <= h.revisionMax()
 }
 
-// restoredRevisionMin is a lower bound of the revision of a restored or recovered cluster (server/revision.go).
+// restoredRevisionMin is a lower bound of the revision of a restored or recovered cluster (server/offline/revision.go).
 const restoredRevisionMin = 1e9
 
 // checkSupersedes returns an error if the newest history may be an accident, such as a member that started on an empty

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
-	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // backupTime is a backup's time in its name, in UTC: names sort by age.
@@ -194,7 +194,7 @@ func backup(ctx context.Context, f *conn.ClientFlags, dir string, keep int) (r b
 	if err != nil {
 		return r, err
 	}
-	checked, err := server.VerifySnapshot(r.File)
+	checked, err := interchange.Verify(r.File)
 	if err == nil && checked.Revision < saved.revision {
 		err = fmt.Errorf("the snapshot's revision is %d, but revision %d was acknowledged", checked.Revision, saved.revision)
 	}

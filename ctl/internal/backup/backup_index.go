@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/member/feed"
-	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // backupIndexFile records which history each backup belongs to: etcd's snapshot format has no
@@ -107,7 +107,7 @@ func (x *backupIndex) dropMissing(names []string) {
 
 // adopt lists a backup that an older release wrote, or that somebody copied into the directory.
 func (x *backupIndex) adopt(name string) {
-	found, err := server.VerifySnapshot(x.path(name))
+	found, err := interchange.Verify(x.path(name))
 	if err != nil {
 		x.unreadable = append(x.unreadable, protectedBackup{name, keptUnreadable})
 		return

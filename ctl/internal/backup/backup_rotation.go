@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/member/feed"
-	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 // Rotation removes a backup only if the next confirmed backup with the same cluster ID and lineage continues it. A
@@ -67,7 +67,7 @@ func (r *backupResult) useInstead(previous backupRecord) bool {
 		return false
 	}
 	path := filepath.Join(filepath.Dir(r.File), previous.Name)
-	found, err := server.VerifySnapshot(path)
+	found, err := interchange.Verify(path)
 	if err != nil {
 		return false
 	}
@@ -170,7 +170,7 @@ func (x *backupIndex) compareContents(b, next *indexEntry) {
 		s, err = compareFiles(x.path(b.Name), x.path(next.Name))
 	}
 	switch {
-	case errors.Is(err, server.ErrBadSnapshot) && b.Cluster != "":
+	case errors.Is(err, interchange.ErrBadFile) && b.Cluster != "":
 		// The file may have been encrypted in place, like every other, so the index alone decides.
 	case err != nil:
 		b.unreadable = true
@@ -185,7 +185,7 @@ func (x *backupIndex) compareContents(b, next *indexEntry) {
 
 func (x *backupIndex) verify(b *indexEntry) (err error) {
 	if !b.verified {
-		_, err = server.VerifySnapshot(x.path(b.Name))
+		_, err = interchange.Verify(x.path(b.Name))
 		b.verified = err == nil
 	}
 	return err

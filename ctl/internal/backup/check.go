@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
-	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -45,11 +45,11 @@ be intact, so check the disk first.`,
 		if err != nil {
 			return err
 		}
-		dirs, err := server.FindData(args[0], walDir)
+		dirs, err := offline.FindData(args[0], walDir)
 		if err != nil {
 			return walError(err)
 		}
-		c, err := server.CheckData(dirs)
+		c, err := offline.CheckData(dirs)
 		if err != nil {
 			return walError(err)
 		}
@@ -64,7 +64,7 @@ be intact, so check the disk first.`,
 var stepLabels = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^[a-z]* {2,}`) })
 
 // printCheck returns the error with which the command exits.
-func printCheck(p *cli.Printer, c *server.DataCheck) error {
+func printCheck(p *cli.Printer, c *offline.DataCheck) error {
 	var next strings.Builder
 	writeNext(&next, c)
 	steps := next.String()
@@ -72,7 +72,7 @@ func printCheck(p *cli.Printer, c *server.DataCheck) error {
 		steps = afterDiskCheck(steps)
 	}
 	report := struct {
-		*server.DataCheck
+		*offline.DataCheck
 		Next string `json:"next"`
 	}{c, stepLabels().ReplaceAllString(strings.TrimSpace(steps), "")}
 	switch err := p.Print(report, "%s%s", dataCheckText(c), steps); {
@@ -92,7 +92,7 @@ then       only if the errors persist: ` + strings.TrimPrefix(steps, "next      
 }
 
 // dataCheckText describes the data and the verdict.
-func dataCheckText(c *server.DataCheck) string {
+func dataCheckText(c *offline.DataCheck) string {
 	var b strings.Builder
 	line := func(what, format string, args ...any) {
 		fmt.Fprintf(&b, "%-10s "+format+"\n", append([]any{what}, args...)...)
@@ -136,7 +136,7 @@ func startsText(n uint64) string {
 	return "; started " + cli.Plural(n, "time")
 }
 
-func writeLogCheck(line func(string, string, ...any), c *server.DataCheck) {
+func writeLogCheck(line func(string, string, ...any), c *offline.DataCheck) {
 	log, state := &c.Log, "intact"
 	switch {
 	case len(log.Lost) > 0 && len(c.ReadErrors) > 0:
@@ -163,7 +163,7 @@ func entriesText(first, last uint64) string {
 	return fmt.Sprintf("entries %d to %d", first, last)
 }
 
-func verdictText(c *server.DataCheck) string {
+func verdictText(c *offline.DataCheck) string {
 	if c.SetAside != "" {
 		return strings.TrimSuffix("set-aside data, which the member no longer uses; "+c.Reason, "; ")
 	}
@@ -183,18 +183,18 @@ func verdictText(c *server.DataCheck) string {
 		return fmt.Sprintf("a start would continue from the WAL, without the snapshot's entries %d to %d; the WAL was probably put back from an older copy", c.Log.Last+1, c.Index)
 	}
 	switch c.Verdict {
-	case server.DataStarts:
+	case offline.DataStarts:
 		return "the member can start; nothing is damaged"
-	case server.DataMends:
+	case offline.DataMends:
 		return "the member can start and repairs the damage automatically; check the disk's health"
-	case server.DataNeedsCluster:
+	case offline.DataNeedsCluster:
 		return "the member needs its peers: " + c.Reason
 	}
 	return "the member can't start: " + c.Reason
 }
 
 // writeNext prints the commands to type next.
-func writeNext(w io.Writer, c *server.DataCheck) {
+func writeNext(w io.Writer, c *offline.DataCheck) {
 	dir := memberDirs{c.DataDir, c.WALDir}.args("")
 	switch {
 	case c.SetAside != "":
@@ -239,15 +239,15 @@ func setAsideRoot(dir string) string {
 }
 
 // writeRepair prints the next step for the verdict. dir names the member's directories for a shell.
-func writeRepair(w io.Writer, c *server.DataCheck, dir string) {
+func writeRepair(w io.Writer, c *offline.DataCheck, dir string) {
 	switch c.Verdict {
-	case server.DataStarts, server.DataMends:
+	case offline.DataStarts, offline.DataMends:
 		first := ""
 		if free, ok := platform.FreeBytes(cmp.Or(c.WALDir, c.DataDir)); ok && free < wal.SegmentBytesMin {
 			first = fmt.Sprintf("free space on its disk, which has %s left; then ", cli.BytesText(free))
 		}
 		fmt.Fprintf(w, "next       %sstart the member as before\n", first)
-	case server.DataNeedsCluster:
+	case offline.DataNeedsCluster:
 		help := "if a quorum of the other members still has its data, the member rejoins"
 		if c.Repairable {
 			help = "if any running peer has the missing data, the member repairs itself"
@@ -256,7 +256,7 @@ func writeRepair(w io.Writer, c *server.DataCheck, dir string) {
            if not, compare all disks of this lineage, and recover from the most up-to-date disk:
              holdfast recover --plan %s
 `, help, dir)
-	case server.DataNeedsOperator:
+	case offline.DataNeedsOperator:
 		if c.Index == 0 && c.Log.First > 1 {
 			fmt.Fprintln(w, "next       no key can be read without a snapshot; restore your last backup: holdfast restore --help")
 			return
@@ -270,7 +270,7 @@ func writeRepair(w io.Writer, c *server.DataCheck, dir string) {
 }
 
 // recoverCommand returns the command that continues from the checked data.
-func recoverCommand(c *server.DataCheck, dir string) string {
+func recoverCommand(c *offline.DataCheck, dir string) string {
 	if len(c.Missing) > 0 {
 		return "holdfast recover --accept-loss " + dir
 	}

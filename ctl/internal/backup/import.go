@@ -8,12 +8,14 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
-func newImport() *cobra.Command { return newImportWith(server.ImportOptions{}) }
+func newImport() *cobra.Command { return newImportWith(offline.ImportOptions{}) }
 
 // newImportWith takes the flags of "etcdutl snapshot restore", which complete the options.
-func newImportWith(options server.ImportOptions) *cobra.Command {
+func newImportWith(options offline.ImportOptions) *cobra.Command {
 	f := snapshotFlags{options: options}
 	var markCompacted, dryRun bool
 	cmd := &cobra.Command{
@@ -58,20 +60,20 @@ which makes the clients restart their watches and reload their caches.`,
 		}
 		dir := cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name))
 		end := createAsOwner(file, dir, cfg.WALDir)
-		got, err := server.ImportSnapshot(cfg, file, f.options)
+		got, err := offline.Import(cfg, file, f.options)
 		end()
 		if err = errors.Join(err, keepOwner(dir, cfg.WALDir)); err != nil {
 			return f.explainDirectory(cmd, file, false, importError(err))
 		}
 		f.warnFewerMembers(cmd, got)
-		return p.Print(installedOf(server.Restored{Imported: got, DataDir: dir}, reportImport(cmd, cfg, got)),
+		return p.Print(installedOf(offline.Restored{Imported: got, DataDir: dir}, reportImport(cmd, cfg, got)),
 			"member %x of cluster %x: %s\n", got.Member, got.Cluster, contentText(got))
 	})
 	return cmd
 }
 
 func importError(err error) error {
-	if errors.Is(err, server.ErrBadSnapshot) || errors.Is(err, server.ErrMissingWrites) {
+	if errors.Is(err, interchange.ErrBadFile) || errors.Is(err, offline.ErrMissingWrites) {
 		return cli.ExitWith(cli.ExitData, err)
 	}
 	return err
@@ -79,8 +81,8 @@ func importError(err error) error {
 
 // rehearse describes a usable file even if the import would be refused for another reason.
 func (f *snapshotFlags) rehearse(cmd *cobra.Command, cfg server.Config, file string, p *cli.Printer) error {
-	got, err := server.RehearseImport(cfg, file, f.options)
-	if got == (server.Imported{}) {
+	got, err := offline.RehearseImport(cfg, file, f.options)
+	if got == (offline.Imported{}) {
 		return importError(err)
 	}
 	f.warnFewerMembers(cmd, got)

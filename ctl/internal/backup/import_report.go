@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/health/capacity"
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
 )
 
 // importReport describes the content of a snapshot file, and how it fits a member. It is part of the JSON output of
@@ -32,14 +33,14 @@ type importReport struct {
 }
 
 // reportImport prints the adjustments and warnings for a snapshot file, and returns the report.
-func reportImport(cmd *cobra.Command, cfg server.Config, got server.Imported) importReport {
+func reportImport(cmd *cobra.Command, cfg server.Config, got offline.Imported) importReport {
 	r := describeImport(cfg, got)
 	r.Warnings = append(r.Warnings, r.obstacles(cfg, got)...)
 	r.printWarnings(cmd)
 	return r
 }
 
-func describeImport(cfg server.Config, got server.Imported) importReport {
+func describeImport(cfg server.Config, got offline.Imported) importReport {
 	limit, _ := capacity.LimitFor(cfg.MemoryLimitBytes) // after an error, the member uses the same fallback
 	r := importReport{
 		SourceVersion: got.SourceVersion, CompactRevision: max(got.CompactRevision, 0), Leases: got.Leases, Users: got.Users,
@@ -62,7 +63,7 @@ func describeImport(cfg server.Config, got server.Imported) importReport {
 }
 
 // obstacles returns the reasons for which the new cluster will reject writes.
-func (r *importReport) obstacles(cfg server.Config, got server.Imported) (lines []string) {
+func (r *importReport) obstacles(cfg server.Config, got offline.Imported) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if got.NoSpaceAlarm {
 		add("the NOSPACE alarm stays active, so the cluster rejects writes that add data; run holdfast alarm disarm once the data is below the quota")
@@ -90,7 +91,7 @@ func (r *importReport) printWarnings(cmd *cobra.Command) {
 }
 
 // printRehearsal prints the result of import --dry-run.
-func printRehearsal(p *cli.Printer, got server.Imported, r importReport) error {
+func printRehearsal(p *cli.Printer, got offline.Imported, r importReport) error {
 	source := "no version recorded, as in Holdfast's files"
 	if r.SourceVersion != "" {
 		source = "etcd " + cli.Visible(strings.TrimSuffix(r.SourceVersion, ".0"))
@@ -113,7 +114,7 @@ dry run: nothing was imported
 `, source, contentText(got), cmp.Or(strings.Join(r.Alarms, ", "), "none"), cli.BytesText(r.Bytes), cli.BytesText(r.MemoryNeeded), limit, len(r.Adjustments))
 }
 
-func contentText(got server.Imported) string {
+func contentText(got offline.Imported) string {
 	compacted := "never compacted"
 	if got.CompactRevision > 0 {
 		compacted = fmt.Sprintf("compacted at %d", got.CompactRevision)

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
 )
 
 // NewMigrateCheck returns "holdfast migrate check", a dry run of import that fails for all that would fail a migration.
@@ -40,7 +41,7 @@ the new cluster has fewer members, or if FILE has an alarm. It leaves no file be
 		if err := errors.Join(cfg.Check(), checkCertificates(cfg.ClientTLS), checkCertificates(cfg.PeerTLS)); err != nil {
 			return cli.ExitWith(cli.ExitConfig, err)
 		}
-		got, err := server.RehearseImport(cfg, file, f.options)
+		got, err := offline.RehearseImport(cfg, file, f.options)
 		if err != nil {
 			return importError(err)
 		}
@@ -81,7 +82,7 @@ func checkCertificates(t server.TLS) error {
 	return err
 }
 
-func (f *snapshotFlags) machineProblems(cfg server.Config, file string, got server.Imported) (problems []error) {
+func (f *snapshotFlags) machineProblems(cfg server.Config, file string, got offline.Imported) (problems []error) {
 	if got.Voters < got.FormerVoters && !f.options.AllowFewerMembers {
 		problems = append(problems, fmt.Errorf("etcd has %d voting members, but these settings describe a cluster of %d: list every member in --initial-cluster, or add --allow-fewer-members", got.FormerVoters, got.Voters))
 	}

@@ -10,13 +10,13 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
 )
 
 func newRecover() *cobra.Command {
-	var dirs server.DataDirs
+	var dirs offline.DataDirs
 	var plan, setAside bool
-	var options server.RecoverOptions
+	var options offline.RecoverOptions
 	output := ""
 	cmd := &cobra.Command{
 		Use:   "recover DIR",
@@ -70,9 +70,9 @@ their watches and reload their caches. The old data is kept in DIR/before-recove
 	return cmd
 }
 
-func planRecovery(cmd *cobra.Command, p *cli.Printer, dirs server.DataDirs) error {
+func planRecovery(cmd *cobra.Command, p *cli.Printer, dirs offline.DataDirs) error {
 	end := createAsOwner("", dirs.Data, dirs.Log)
-	r, err := server.PlanRecovery(dirs)
+	r, err := offline.PlanRecovery(dirs)
 	end()
 	if err != nil {
 		return recoverError(err)
@@ -93,9 +93,9 @@ func warnOfLaterStart(cmd *cobra.Command, evidence string) {
 	}
 }
 
-func recoverCluster(cmd *cobra.Command, p *cli.Printer, dirs server.DataDirs, o server.RecoverOptions) error {
+func recoverCluster(cmd *cobra.Command, p *cli.Printer, dirs offline.DataDirs, o offline.RecoverOptions) error {
 	end := createAsOwner("", dirs.Data, dirs.Log)
-	r, err := server.RecoverWith(dirs, o)
+	r, err := offline.Recover(dirs, o)
 	end()
 	warnOfLaterStart(cmd, r.LaterStart)
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
@@ -118,9 +118,9 @@ old data: %s; to undo the recovery, stop all members and run
 `, readErrorsText(r.ReadErrors), r.Member, r.NewCluster, r.NewRevision, r.Revision, r.Committed, revisionText(r.NewRevision, r.RevisionMin), others, strings.Join(r.OldData, ", "), memberDirs{dirs.Data, dirs.Log}.args(""), moveBack(dirs, r.OldData))
 }
 
-func setDataAside(p *cli.Printer, dirs server.DataDirs) error {
+func setDataAside(p *cli.Printer, dirs offline.DataDirs) error {
 	end := createAsOwner("", dirs.Data, dirs.Log)
-	old, err := server.SetDataAside(dirs)
+	old, err := offline.SetDataAside(dirs)
 	end()
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
 		return recoverError(err)
@@ -129,7 +129,7 @@ func setDataAside(p *cli.Printer, dirs server.DataDirs) error {
 }
 
 // moveBack is what puts the old data back after the new one was set aside.
-func moveBack(dirs server.DataDirs, old []string) string {
+func moveBack(dirs offline.DataDirs, old []string) string {
 	to := []string{dirs.Data, dirs.Log}
 	commands := ""
 	for i, from := range old {
@@ -139,10 +139,10 @@ func moveBack(dirs server.DataDirs, old []string) string {
 }
 
 func recoverError(err error) error {
-	if errors.Is(err, server.ErrLoss) && errors.Is(err, disk.ErrUnreadable) {
+	if errors.Is(err, offline.ErrLoss) && errors.Is(err, disk.ErrUnreadable) {
 		return walError(fmt.Errorf("%w\nIf the errors persist, compare the other disks with --plan. If this disk is the most up to date, repeat the command with --accept-loss", err))
 	}
-	if errors.Is(err, server.ErrLoss) {
+	if errors.Is(err, offline.ErrLoss) {
 		return cli.ExitWith(cli.ExitData, fmt.Errorf("%w\nCompare the other disks with --plan. If this disk is the most up to date, repeat the command with --accept-loss", err))
 	}
 	return walError(err)

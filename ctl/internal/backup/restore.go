@@ -14,6 +14,8 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
 const restoreHelp = `Restore a cluster from a backup by replacing each stopped member's data with the contents of
@@ -65,7 +67,7 @@ func newRestore() *cobra.Command {
 			return err
 		}
 		end := createAsOwner(file, cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name)), cfg.WALDir)
-		r, err := server.RestoreSnapshotWith(cfg, file, f.options)
+		r, err := offline.Restore(cfg, file, f.options)
 		end()
 		if err = errors.Join(err, keepOwner(r.DataDir, cfg.WALDir)); err != nil {
 			return cli.ExitWith(restoreCode(err), err)
@@ -88,7 +90,7 @@ func newRestore() *cobra.Command {
 }
 
 // printRestored prints the result. point is nil unless the source is an archive.
-func printRestored(p *cli.Printer, r server.Restored, report importReport, point *replayed) error {
+func printRestored(p *cli.Printer, r offline.Restored, report importReport, point *replayed) error {
 	old := "there was no earlier data"
 	if len(r.OldData) > 0 {
 		old = "the earlier data was moved to " + strings.Join(r.OldData, ", ")
@@ -114,7 +116,7 @@ func revisionText(stored, lowest int64) string {
 // warnNewerData warns if the data that a restore has set aside has a higher revision than the file, or than the whole
 // archive. Only within one cluster and lineage does that mean newer data: a restore of an old file raises the revision,
 // and a cluster that has started on empty disks overtakes it. A snapshot file records neither ID.
-func warnNewerData(cmd *cobra.Command, r server.Restored, point *replayed) {
+func warnNewerData(cmd *cobra.Command, r offline.Restored, point *replayed) {
 	source, reason := "file", "a file doesn't record its cluster and lineage"
 	end, sameHistory := r.SnapshotRevision, false
 	if point != nil {
@@ -137,7 +139,7 @@ func warnNewerData(cmd *cobra.Command, r server.Restored, point *replayed) {
 		"that data may have writes that the %[2]s lacks: to save it, run `holdfast salvage %[5]s set-aside.db`", r.OldRevision, source, r.SnapshotRevision, reason, old.args("")))
 }
 
-func warnRepeatedRevisions(cmd *cobra.Command, r server.Restored) {
+func warnRepeatedRevisions(cmd *cobra.Command, r offline.Restored) {
 	if r.RevisionsMayRepeat {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: neither the clock nor earlier data in %s is ahead of the snapshot, so revisions may repeat if the cluster was restored after the snapshot was taken; "+
 			"unless another member has the latest data, repeat the restore on every member with a --bump-revision that raises revision %d above all that clients have seen\n", r.DataDir, r.Revision)
@@ -152,16 +154,16 @@ func warnLongRevision(cmd *cobra.Command, revision int64) {
 
 func restoreCode(err error) int {
 	switch {
-	case errors.Is(err, server.ErrBadSnapshot), errors.Is(err, server.ErrMissingWrites):
+	case errors.Is(err, interchange.ErrBadFile), errors.Is(err, offline.ErrMissingWrites):
 		return cli.ExitData
-	case errors.Is(err, server.ErrRunning), errors.Is(err, os.ErrNotExist):
+	case errors.Is(err, offline.ErrRunning), errors.Is(err, os.ErrNotExist):
 		return cli.ExitNo
 	}
 	return serve.StartCode(err)
 }
 
 // warnLeftoverWAL warns if the member's current WAL is still in a directory that the restore didn't know of.
-func warnLeftoverWAL(cmd *cobra.Command, r server.Restored) {
+func warnLeftoverWAL(cmd *cobra.Command, r offline.Restored) {
 	if r.LaterStart == "" || len(r.OldData) == 0 {
 		return
 	}

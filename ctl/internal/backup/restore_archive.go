@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/member/feed"
-	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
@@ -24,7 +24,7 @@ type replayed struct {
 
 // endFor returns the archive's last revision in the history of the data that a restore has set aside, or else in the
 // point's history. sameHistory reports whether the point and that data have the same cluster ID and lineage.
-func (p *replayed) endFor(r server.Restored) (end int64, sameHistory bool) {
+func (p *replayed) endFor(r offline.Restored) (end int64, sameHistory bool) {
 	matches := func(at feed.Position) bool { return at.Cluster == r.OldCluster && at.Lineage == r.OldLineage }
 	switch own, newest := matches(p.end), matches(p.newestEnd); {
 	case own && newest:
@@ -38,7 +38,7 @@ func (p *replayed) endFor(r server.Restored) (end int64, sameHistory bool) {
 
 // replayForRestore sets o.Point if source is a directory, and returns the point. The replay precedes any change to the
 // data directory, so an error or an interruption leaves the member as it was.
-func replayForRestore(cmd *cobra.Command, source string, target archive.Target, o *server.ImportOptions) (*replayed, error) {
+func replayForRestore(cmd *cobra.Command, source string, target archive.Target, o *offline.ImportOptions) (*replayed, error) {
 	if info, err := os.Stat(source); err != nil || !info.IsDir() {
 		if err == nil && archive.IsFileName(info.Name()) {
 			return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s is one file of an archive: pass its directory, %s", source, filepath.Dir(source)))
@@ -62,7 +62,7 @@ func replayForRestore(cmd *cobra.Command, source string, target archive.Target, 
 	point := &replayed{Point: restored.Point}
 	point.end, point.newestEnd = a.Ends(restored.History)
 	point.end.Revision = max(point.end.Revision, restored.Revision)
-	o.Point = &server.ArchivePoint{RevisionMax: a.RevisionMax(), Flags: "--history=" + restored.History}
+	o.Point = &offline.ArchivePoint{RevisionMax: a.RevisionMax(), Flags: "--history=" + restored.History}
 	o.Point.Write = func(database string) error {
 		defer func() { restored.View = nil }()
 		return interchange.Write(database, restored.View, nil)

@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
 )
 
 func newSalvage() *cobra.Command {
 	var walDir, output string
-	var options server.SalvageOptions
+	var options offline.SalvageOptions
 	cmd := &cobra.Command{
 		Use:   "salvage DIR FILE",
 		Short: "Save a stopped member's intact data as an etcd snapshot",
@@ -45,9 +45,9 @@ with the same history, use the most up-to-date one according to "holdfast recove
 		if err != nil {
 			return err
 		}
-		dirs := server.DataDirs{Data: args[0]}
+		dirs := offline.DataDirs{Data: args[0]}
 		if !options.WithoutLog {
-			if dirs, err = server.FindData(args[0], walDir); err != nil {
+			if dirs, err = offline.FindData(args[0], walDir); err != nil {
 				return walError(err)
 			}
 		}
@@ -55,7 +55,7 @@ with the same history, use the most up-to-date one according to "holdfast recove
 		if dir, _ := filepath.Split(options.File); dir != "" && isMissing(dir) {
 			return cli.ExitWith(cli.ExitNo, fmt.Errorf("the directory %s doesn't exist; create it, or choose another file", dir))
 		}
-		r, err := server.Salvage(dirs, options)
+		r, err := offline.Salvage(dirs, options)
 		if err != nil {
 			return walError(err)
 		}

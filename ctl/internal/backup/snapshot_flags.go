@@ -12,13 +12,14 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/options"
 )
 
 // snapshotFlags is the command line that import and restore share: a snapshot file, the
 // settings of serve, and a few flags of their own.
 type snapshotFlags struct {
-	options server.ImportOptions
+	options offline.ImportOptions
 	output  string
 	args    []string // as typed
 }
@@ -77,7 +78,7 @@ func describeIdentityFlags(flags *pflag.FlagSet) {
 }
 
 // warnFewerMembers covers the smaller clusters that are not refused, such as a restore drill.
-func (f *snapshotFlags) warnFewerMembers(cmd *cobra.Command, got server.Imported) {
+func (f *snapshotFlags) warnFewerMembers(cmd *cobra.Command, got offline.Imported) {
 	if got.Voters < got.FormerVoters && !f.options.AllowFewerMembers {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the snapshot's cluster had %d voting members and the new cluster has %d; to rebuild the whole cluster, list every member in --initial-cluster\n",
 			got.FormerVoters, got.Voters)
@@ -96,7 +97,7 @@ type installed struct {
 	importReport
 }
 
-func installedOf(r server.Restored, report importReport) installed {
+func installedOf(r offline.Restored, report importReport) installed {
 	return installed{
 		Member: fmt.Sprintf("%x", r.Member), Cluster: fmt.Sprintf("%x", r.Cluster), Voters: r.Voters,
 		Revision: r.Revision, Keys: r.Keys, DataDir: r.DataDir, OldData: r.OldData, importReport: report,

@@ -24,8 +24,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/offline/interchange"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -143,7 +143,7 @@ func TestChoiceOfSource(t *testing.T) {
 				if files, _ := filepath.Glob(filepath.Join(path, "*.db")); len(files) > 0 {
 					path = files[0]
 				}
-				found, unsaved := server.VerifySnapshot(path)
+				found, unsaved := interchange.Verify(path)
 				if c.want < 0 {
 					if err == nil || unsaved == nil {
 						t.Errorf("%s saved revision %d: %v", command, found.Revision, err)
@@ -197,7 +197,7 @@ func TestSilentEndpointsDontCostTheTimeout(t *testing.T) {
 			if files, _ := filepath.Glob(filepath.Join(path, "*.db")); len(files) > 0 {
 				path = files[0]
 			}
-			found, unsaved := server.VerifySnapshot(path)
+			found, unsaved := interchange.Verify(path)
 			if err := errors.Join(err, unsaved); err != nil || found.Revision != 5 || took >= timeout {
 				t.Errorf("%v: revision %d after %v: %v\n%s", c, found.Revision, took, err, stderr)
 			}
@@ -224,7 +224,7 @@ func TestStaleBackupIsNoBreak(t *testing.T) {
 		}
 		good, r := take(0, data[:5], false), take(1, c.stale, true)
 		files := must(filepath.Glob(filepath.Join(dir, "*.db")))
-		if len(files) != c.kept || r.Revision != must(server.VerifySnapshot(r.File)).Revision || cli.ExitCode(r.problem()) != cli.ExitUnavailable {
+		if len(files) != c.kept || r.Revision != must(interchange.Verify(r.File)).Revision || cli.ExitCode(r.problem()) != cli.ExitUnavailable {
 			t.Errorf("%q after %+v", files, r)
 		}
 		if r := take(2, data, false); r.Kept != c.kept || !slices.Equal(r.Removed, []string{filepath.Base(good.File)}) {

@@ -19,7 +19,6 @@ var banned = map[string]string{
 	"os/exec":     "a deterministic package starts nothing",
 	"net":         "frames leave through transport.Network",
 	"net/http":    "frames leave through transport.Network",
-	"sync":        "one actor owns each state machine; parallelism comes from outside",
 	"context":     "a deadline is a number of ticks, a cancellation an event",
 	"log":         "events are values that the driver logs, counts and traces",
 	"log/slog":    "events are values that the driver logs, counts and traces",
@@ -68,7 +67,7 @@ func TestDeterministicImports(t *testing.T) {
 	}
 }
 
-// TestDeterministicCode looks at the statements: no goroutine, channel or select, no reading of the wall clock, and
+// TestDeterministicCode looks at the statements: no goroutine, channel, select or lock, no reading of the wall clock, and
 // nothing drawn from the global random source.
 func TestDeterministicCode(t *testing.T) {
 	for _, p := range list(t) {
@@ -100,6 +99,11 @@ func nondeterminism(n ast.Node) string {
 		return "a select"
 	case *ast.ChanType:
 		return "a channel"
+	case *ast.SelectorExpr:
+		// One actor owns each state machine, so nothing needs a lock. OnceValue only defers the computation of a constant.
+		if pkg, ok := n.X.(*ast.Ident); ok && pkg.Name == "sync" && pkg.Obj == nil && n.Sel.Name != "OnceValue" {
+			return "sync." + n.Sel.Name
+		}
 	case *ast.CallExpr:
 		if selector, ok := n.Fun.(*ast.SelectorExpr); ok {
 			if pkg, ok := selector.X.(*ast.Ident); ok && pkg.Obj == nil { // Obj is set for a local variable of that name
@@ -130,6 +134,8 @@ func f(rand2 *rand.Rand, rand *rand.Rand) {
 	rand2.IntN(3)
 	select {}
 	var _ chan int
+	var _ sync.Mutex
+	sync.OnceValue(g)
 }
 func g() { rand.IntN(3); rand.New(nil) }`
 	tree, err := parser.ParseFile(token.NewFileSet(), "p.go", source, 0)
@@ -143,7 +149,7 @@ func g() { rand.IntN(3); rand.New(nil) }`
 		}
 		return true
 	})
-	want := []string{"a goroutine", "time.Now", "a select", "a channel", "the global source's rand.IntN"}
+	want := []string{"a goroutine", "time.Now", "a select", "a channel", "sync.Mutex", "the global source's rand.IntN"}
 	if !slices.Equal(seen, want) {
 		t.Errorf("seen %q, want %q", seen, want)
 	}

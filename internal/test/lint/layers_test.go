@@ -17,7 +17,8 @@ var layers = [][]string{
 	{"member/..."},
 	{"server/...", "sim/..."},
 	{"ctl/...", "torture/...", "bench/...", "course/..."},
-	{"cmd/...", "examples/..."},
+	{"cmd/..."},
+	{"examples/..."},
 }
 
 // layerOf returns a package's layer and pattern. The layer is -1 if no pattern matches.

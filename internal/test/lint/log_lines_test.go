@@ -19,7 +19,7 @@ import (
 var logCalls = map[string]int{"Warn": 0, "Error": 0, "Log": 2, "warn": 0, "retry": 0, "LogRejected": 1}
 
 // noServer are the folders and files whose code doesn't run in a member.
-var noServer = regexp.MustCompile(`^(bench|course|examples|sim|internal/disk/disktest|internal/test|server/proxy/grpcproxy|server/proxy/steering|server/proxy/tcpproxy)/|^ctl/internal/serve/(grpc_proxy|gateway)|_test\.go$`)
+var noServer = regexp.MustCompile(`^(bench|course|examples|sim|torture|internal/disk/disktest|internal/test|server/proxy)/|^ctl/internal/serve/(grpc_proxy|gateway)|_test\.go$`)
 
 // TestManualExplainsLogLines: docs/reference/log-messages.md explains every message that a member logs above level info, and
 // no message that doesn't exist.

@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"cmp"
@@ -45,27 +45,27 @@ func (f memberFolder) plan() (state datadir.State, restore datadir.Restore, err 
 }
 
 // checkMemberFolder refuses a start before anything is written.
-func (s *Server) checkMemberFolder() error {
-	f := folderOf(s.fs, s.settings)
-	if moving, _ := recovery.Interrupted(s.fs, f.Data); moving { // the caller has listed the directory
+func (s Startup) checkMemberFolder() error {
+	f := folderOf(s.FS, s.Settings)
+	if moving, _ := recovery.Interrupted(s.FS, f.Data); moving { // the caller has listed the directory
 		if err := f.Locked(func() error { return nil }); err != nil {
 			return fmt.Errorf("complete holdfast recover: %w", err)
 		}
 	}
 	state, _, err := f.plan()
 	if state == datadir.ImportedInPlace {
-		s.log.Warn("etcd's member folder predates this member's data and is not used; move etcd's files away", "command", moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
+		s.Log.Warn("etcd's member folder predates this member's data and is not used; move etcd's files away", "command", moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
 	}
 	if err == nil && f.FolderElsewhere() {
-		s.log.Warn("the member folder is a mount point or symbolic link, but Holdfast stores the data next to that folder; make sure that the whole data directory is on a persistent volume", "data-dir", f.Data)
+		s.Log.Warn("the member folder is a mount point or symbolic link, but Holdfast stores the data next to that folder; make sure that the whole data directory is on a persistent volume", "data-dir", f.Data)
 	}
 	return err
 }
 
-// settleMemberFolder performs the reset or the import that is due, and marks the folder for the
+// SettleMemberFolder performs the reset or the import that is due, and marks the folder for the
 // start that follows.
-func (s *Server) settleMemberFolder() error {
-	f := folderOf(s.fs, s.settings)
+func (s Startup) SettleMemberFolder() error {
+	f := folderOf(s.FS, s.Settings)
 	changes := f.ChangeDue()
 	if !changes && !f.HasWAL() {
 		return nil
@@ -86,9 +86,9 @@ func (s *Server) settleMemberFolder() error {
 
 // warnOutdatedWAL must precede the mark of this start, which overwrites the evidence. The start continues, because an
 // operator may have put the older WAL back on purpose.
-func (s *Server) warnOutdatedWAL(f memberFolder) {
+func (s Startup) warnOutdatedWAL(f memberFolder) {
 	if text, certain := f.LaterStart(); certain {
-		s.log.Warn("starting on an outdated WAL, so acknowledged writes may be missing", "reason", text)
+		s.Log.Warn("starting on an outdated WAL, so acknowledged writes may be missing", "reason", text)
 	}
 }
 
@@ -103,7 +103,7 @@ func (f memberFolder) markEarlierImport() error {
 	return f.MarkUnused()
 }
 
-func (s *Server) resetOrImport(f memberFolder) error {
+func (s Startup) resetOrImport(f memberFolder) error {
 	state, restore, err := f.plan() // another process may have acted before this one had the lock
 	var old []string
 	switch {
@@ -118,7 +118,7 @@ func (s *Server) resetOrImport(f memberFolder) error {
 		}
 	}
 	if len(old) > 0 && err == nil {
-		s.log.Warn("the member folder was removed, so this member was reset; the old data stays until `holdfast set-aside delete` removes it", "old-data", old)
+		s.Log.Warn("the member folder was removed, so this member was reset; the old data stays until `holdfast set-aside delete` removes it", "old-data", old)
 	}
 	return err
 }
@@ -135,44 +135,44 @@ func (f memberFolder) importDatabase(database string, restore datadir.Restore) (
 }
 
 // importSeed logs no adjustments, because the restore has printed them.
-func (s *Server) importSeed(f memberFolder, restore datadir.Restore) (old []string, err error) {
-	s.log.Info("importing the member folder of holdfast snapshot restore", "file", f.Seed())
+func (s Startup) importSeed(f memberFolder, restore datadir.Restore) (old []string, err error) {
+	s.Log.Info("importing the member folder of holdfast snapshot restore", "file", f.Seed())
 	got, old, err := f.importDatabase(f.Seed(), restore)
 	if err != nil {
 		return nil, fmt.Errorf("import the restored member folder: %w", err)
 	}
-	s.log.Info("imported the member folder; removing that folder resets this member", "keys", got.Keys, "revision", got.Revision,
+	s.Log.Info("imported the member folder; removing that folder resets this member", "keys", got.Keys, "revision", got.Revision,
 		"member-id", settings.Hex(got.Member), "cluster-id", settings.Hex(got.Cluster), "voters", got.Voters)
 	s.warnSmallerCluster("holdfast", got)
 	return old, nil
 }
 
-func (s *Server) importRestore(f memberFolder, restore datadir.Restore) (old []string, err error) {
-	s.log.Info("importing the database restored by etcdutl", "file", f.Database())
+func (s Startup) importRestore(f memberFolder, restore datadir.Restore) (old []string, err error) {
+	s.Log.Info("importing the database restored by etcdutl", "file", f.Database())
 	got, old, err := f.importDatabase(f.Database(), restore)
 	if err != nil {
 		return nil, fmt.Errorf("import etcd's database: %w", err)
 	}
-	s.log.Info("imported etcd's database; member/snap is no longer used, but removing the member folder resets this member",
+	s.Log.Info("imported etcd's database; member/snap is no longer used, but removing the member folder resets this member",
 		"keys", got.Keys, "revision", got.Revision, "member-id", settings.Hex(got.Member), "cluster-id", settings.Hex(got.Cluster), "voters", got.Voters)
 	for adjustment := range strings.Lines(got.Adjustments) {
-		s.log.Warn("the import adjusted a row of etcd's database", "adjustment", strings.TrimSpace(adjustment))
+		s.Log.Warn("the import adjusted a row of etcd's database", "adjustment", strings.TrimSpace(adjustment))
 	}
 	s.warnSmallerCluster("etcdutl", got)
 	return old, nil
 }
 
-func (s *Server) warnSmallerCluster(program string, got Imported) {
-	if listed := len(s.settings.Initial.Members); got.Voters < listed {
-		s.log.Warn(program+" restored a smaller cluster than --initial-cluster lists; "+
+func (s Startup) warnSmallerCluster(program string, got Imported) {
+	if listed := len(s.Settings.Initial.Members); got.Voters < listed {
+		s.Log.Warn(program+" restored a smaller cluster than --initial-cluster lists; "+
 			"unless that is intended, repeat the restore with --initial-cluster on every member", "restored-voters", got.Voters, "listed", listed)
 	}
 }
 
-// markAfterStart covers a WAL that the start has created, or has not opened exactly once. An open
+// MarkAfterStart covers a WAL that the start has created, or has not opened exactly once. An open
 // member holds the lock.
-func (s *Server) markAfterStart(open bool) {
-	f := folderOf(s.fs, s.settings)
+func (s Startup) MarkAfterStart(open bool) {
+	f := folderOf(s.FS, s.Settings)
 	switch {
 	case !f.Outdated():
 	case open:
@@ -183,8 +183,8 @@ func (s *Server) markAfterStart(open bool) {
 }
 
 // warnUnmarked lets the member start, as on a full disk: outdated marks never cause a reset.
-func (s *Server) warnUnmarked(err error) {
+func (s Startup) warnUnmarked(err error) {
 	if err != nil {
-		s.log.Warn("cannot create the member folder; removing it may not reset this member", "data-dir", s.settings.DataDir, "reason", err.Error())
+		s.Log.Warn("cannot create the member folder; removing it may not reset this member", "data-dir", s.Settings.DataDir, "reason", err.Error())
 	}
 }

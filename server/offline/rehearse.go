@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"cmp"
@@ -8,15 +8,16 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
-// RehearseImport returns what ImportSnapshot would return, except for the cluster ID, and creates no member. It keeps
+// RehearseImport returns what Import would return, except for the cluster ID, and creates no member. It keeps
 // no values in memory, so it also works on data that is too large for this machine. A file that can't be read in place,
 // such as a compressed file, is unpacked into a temporary directory.
 //
-// If the file is usable, but ImportSnapshot would refuse the directories, the cluster's size or missing writes,
+// If the file is usable, but Import would refuse the directories, the cluster's size or missing writes,
 // RehearseImport returns both the summary and that error.
-func RehearseImport(cfg Config, file string, o ImportOptions) (got Imported, err error) {
+func RehearseImport(cfg settings.Config, file string, o ImportOptions) (got Imported, err error) {
 	in, err := newInstallation(importCommand, cfg, file, o)
 	if err != nil {
 		return got, err

@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"errors"
@@ -39,7 +39,7 @@ func FindData(dir, logDir string) (DataDirs, error) {
 		case err == nil && notice != "" && foreign == nil && !hasSnapshots(fs, at):
 			return d, fmt.Errorf("%w: %s; %s", wal.ErrNew, at, notice)
 		case err == nil && notice != "" && foreign != nil:
-			return d, fmt.Errorf("%w: %s", ErrForeign, notice)
+			return d, fmt.Errorf("%w: %s", identity.ErrForeign, notice)
 		case foreign != nil && !hasSnapshots(fs, at): // otherwise the database was imported, and --wal-dir is missing
 			return d, foreign
 		}

@@ -1,17 +1,8 @@
-package server
+package offline
 
-import (
-	"github.com/holdfast-db/holdfast/server/offline/interchange"
-)
+import "github.com/holdfast-db/holdfast/server/settings"
 
-// SnapshotSummary is what VerifySnapshot has found in a file.
-type SnapshotSummary = interchange.Summary
-
-// VerifySnapshot reads all of a snapshot file, as `etcdctl snapshot save` and "holdfast export"
-// write it.
-func VerifySnapshot(file string) (SnapshotSummary, error) { return interchange.Verify(file) }
-
-// Restored is what RestoreSnapshot has made.
+// Restored is what Restore has made.
 type Restored struct {
 	Imported
 	DataDir string
@@ -38,19 +29,11 @@ type Restored struct {
 	LaterStart, LastWALDir string
 }
 
-// RestoreSnapshot makes the data of a stopped member anew from a snapshot, with the settings
+// Restore makes the data of a stopped member anew from a snapshot, with the settings
 // that the member starts with. Every member of the cluster must be restored from the same file.
 // Until all of the new data is on the disk the old one stays; then it is set aside. Revisions
 // go on far above those that clients may have seen.
 // After an interrupted call, Start refuses the directory until the call is repeated.
-func RestoreSnapshot(cfg Config, file string) (r Restored, err error) {
-	return RestoreSnapshotWith(cfg, file, ImportOptions{})
-}
-
-// RestoreSnapshotWith is RestoreSnapshot with options.
-func RestoreSnapshotWith(cfg Config, file string, o ImportOptions) (Restored, error) {
+func Restore(cfg settings.Config, file string, o ImportOptions) (Restored, error) {
 	return install(restoreCommand, cfg, file, o)
 }
-
-// ErrBadSnapshot is wrapped by errors about a snapshot file's content.
-var ErrBadSnapshot = interchange.ErrBadFile

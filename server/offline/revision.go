@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"path/filepath"
@@ -32,8 +32,8 @@ const (
 	revisionMargin = 1e9
 )
 
-// revisionFloor converts the time to a revision. It returns 1 if the clock is implausible.
-func revisionFloor(now time.Time) int64 {
+// RevisionFloor converts the time to a revision. It returns 1 if the clock is implausible.
+func RevisionFloor(now time.Time) int64 {
 	reading := (now.UnixMicro() - revisionEpoch.UnixMicro()) / (1e6 / revisionsPerSecond)
 	if reading < 1 || reading > clockReadingMax {
 		return 1
@@ -44,7 +44,7 @@ func revisionFloor(now time.Time) int64 {
 // floorAbove returns a revision floor that exceeds an earlier revision. It prefers the clock
 // reading, because a later restore onto empty disks exceeds only revisions below the clock.
 func floorAbove(earlier int64, now time.Time) int64 {
-	if reading := revisionFloor(now); reading > earlier {
+	if reading := RevisionFloor(now); reading > earlier {
 		return reading
 	}
 	return earlier + revisionMargin

@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"errors"
@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
-// startOrClone is recovery.Start, except that --force-new-cluster on a copy of a running cluster's
+// StartOrClone is recovery.Start, except that --force-new-cluster on a copy of a running cluster's
 // member, under a new name and address, first turns the copy into a separate cluster.
-func (s *Server) startOrClone(host recovery.Host, set recovery.Settings, cfg replica.Config) (*recovery.Started, error) {
+func (s Startup) StartOrClone(host recovery.Host, set recovery.Settings, cfg replica.Config) (*recovery.Started, error) {
 	started, refusal := recovery.Start(host, set, cfg)
 	if !errors.As(refusal, new(recovery.UnlistedCopy)) {
 		return started, refusal
@@ -32,7 +32,7 @@ func (s *Server) startOrClone(host recovery.Host, set recovery.Settings, cfg rep
 		if slices.ContainsFunc(found.View().Members(), func(m state.Member) bool { return m.Name == set.Name }) {
 			return refusal
 		}
-		return s.clone(cfg.FS, dirs, found, set)
+		return s.Clone(cfg.FS, dirs, found, set)
 	})
 	if err != nil {
 		return nil, err
@@ -40,10 +40,10 @@ func (s *Server) startOrClone(host recovery.Host, set recovery.Settings, cfg rep
 	return recovery.Start(host, set, cfg)
 }
 
-// clone replaces a copy's data with a cluster of one that has the same keys and revisions, and
+// Clone replaces a copy's data with a cluster of one that has the same keys and revisions, and
 // shares no ID or address with the original. After a crash, the directories hold the copy or the
 // clone. The caller holds the lock.
-func (s *Server) clone(fs disk.FS, dirs DataDirs, found *replica.Salvaged, set recovery.Settings) error {
+func (s Startup) Clone(fs disk.FS, dirs DataDirs, found *replica.Salvaged, set recovery.Settings) error {
 	if err := errors.Join(recovery.ForgetForce(fs, dirs.Data), recovery.DropPrepared(fs, dirs.list()...)); err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (s *Server) clone(fs disk.FS, dirs DataDirs, found *replica.Salvaged, set r
 	if err != nil {
 		return fmt.Errorf("--force-new-cluster: install the clone: %w", err)
 	}
-	s.log.Warn("cloned a running cluster: the original lists neither this name nor this address, so --force-new-cluster made this copy a separate cluster",
+	s.Log.Warn("cloned a running cluster: the original lists neither this name nor this address, so --force-new-cluster made this copy a separate cluster",
 		"cluster-id", settings.Hex(c.Cluster), "original-cluster-id", settings.Hex(found.Cluster), "revision", found.Revision, "missing", found.Missing, "old-data", old)
 	return nil
 }

@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"cmp"
@@ -78,13 +78,6 @@ func PlanRecovery(d DataDirs) (r Recovery, err error) {
 	return r, err
 }
 
-// Recover makes the first member of a new cluster from a member's disk. The other members
-// of the old one join it once they start without data. Until all of the new data is on the
-// disk the old one stays as it is; then it is set aside.
-func Recover(d DataDirs, acceptLoss bool) (r Recovery, err error) {
-	return RecoverWith(d, RecoverOptions{AcceptLoss: acceptLoss})
-}
-
 // RecoverOptions are the flags of "holdfast recover".
 type RecoverOptions struct {
 	// AcceptLoss proceeds although acknowledged data is known to be missing.
@@ -93,8 +86,10 @@ type RecoverOptions struct {
 	RaiseRevision uint64
 }
 
-// RecoverWith is Recover with options.
-func RecoverWith(d DataDirs, o RecoverOptions) (r Recovery, err error) {
+// Recover makes the first member of a new cluster from a member's disk. The other members
+// of the old one join it once they start without data. Until all of the new data is on the
+// disk the old one stays as it is; then it is set aside.
+func Recover(d DataDirs, o RecoverOptions) (r Recovery, err error) {
 	err = d.locked(func(fs disk.FS) error {
 		earlier := max(d.storedFloor(fs), d.setAsideRevision(fs))
 		var found *replica.Salvaged

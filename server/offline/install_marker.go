@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"encoding/json"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 const (
@@ -85,7 +86,7 @@ func removeScratch(dir string) error {
 
 // commandLine returns a shell command that performs the installation from any working directory.
 func (in *installation) commandLine() string {
-	set, preset := in.set, DefaultConfig()
+	set, preset := in.set, settings.DefaultConfig()
 	words := []string{"holdfast", in.command, shellPath(in.file), "--data-dir=" + shellPath(set.DataDir)}
 	if in.movable() {
 		words[1] = "snapshot restore"

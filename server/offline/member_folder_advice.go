@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"errors"
@@ -10,13 +10,14 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
-// ErrMemberFolder is returned by Start if the folder "member" does not belong to the data beside it.
+// ErrMemberFolder refuses a start if the folder "member" does not belong to the data beside it.
 var ErrMemberFolder = errors.New("the member folder does not match the data directory")
 
 var errEtcdBeside = errors.New("both Holdfast and etcd have files in this directory, and their data may differ")
@@ -96,10 +97,10 @@ func (f memberFolder) refuseEtcd(why error) error {
 		without = "rm " + shellPath(f.Record()) + " && " + move
 	}
 	if errors.Is(why, datadir.NoDatabase) || errors.Is(why, interchange.ErrBadFile) {
-		return fmt.Errorf("%w: %s: %w; restore a snapshot into an empty directory; to start without etcd's files, run `%s`", ErrForeign, f.Folder(), why, without)
+		return fmt.Errorf("%w: %s: %w; restore a snapshot into an empty directory; to start without etcd's files, run `%s`", identity.ErrForeign, f.Folder(), why, without)
 	}
 	if errors.Is(why, datadir.EtcdRuns) {
-		return fmt.Errorf("%w: %s: %w; stop etcd, then start Holdfast again to get the command that migrates the data", ErrForeign, f.Folder(), why)
+		return fmt.Errorf("%w: %s: %w; stop etcd, then start Holdfast again to get the command that migrates the data", identity.ErrForeign, f.Folder(), why)
 	}
 	beside, purpose := errors.Is(why, errEtcdBeside), "to serve that database"
 	if f.HasWAL() { // the command is a restore
@@ -111,9 +112,9 @@ func (f memberFolder) refuseEtcd(why error) error {
 	}
 	serve := fmt.Sprintf("%s, stop all members, the leader last, give each the leader's copy, and run `%s`", purpose, f.migration(moved, beside, lossy))
 	if beside && f.HasWAL() {
-		return fmt.Errorf("%w: %s: %w; to keep Holdfast's data, run `%s`; %s", ErrForeign, f.Database(), why, without, serve)
+		return fmt.Errorf("%w: %s: %w; to keep Holdfast's data, run `%s`; %s", identity.ErrForeign, f.Database(), why, without, serve)
 	}
-	return fmt.Errorf("%w: %s: %w; %s; to start without that database, run `%s`", ErrForeign, f.Database(), why, serve, without)
+	return fmt.Errorf("%w: %s: %w; %s; to start without that database, run `%s`", identity.ErrForeign, f.Database(), why, serve, without)
 }
 
 // newerEtcd returns a warning if the folder has, or may get, writes after the revision of an imported file.

@@ -1,6 +1,10 @@
-package server
+package offline
 
-import "io"
+import (
+	"io"
+
+	"github.com/holdfast-db/holdfast/server/settings"
+)
 
 // Imported summarizes the data that a new member begins with.
 type Imported struct {
@@ -24,12 +28,7 @@ type Imported struct {
 	Warning string
 }
 
-// Import is ImportSnapshot without raising the revision.
-func Import(cfg Config, file string, unchecked bool) (Imported, error) {
-	return ImportSnapshot(cfg, file, ImportOptions{Unchecked: unchecked})
-}
-
-// ImportOptions are the flags of "holdfast import" and "holdfast restore" that aren't in Config.
+// ImportOptions are the flags of "holdfast import" and "holdfast restore" that aren't in the member's configuration.
 type ImportOptions struct {
 	// Unchecked accepts a file without a SHA-256, or with a wrong one.
 	Unchecked bool
@@ -60,12 +59,12 @@ type ArchivePoint struct {
 	OneMember error
 }
 
-// ImportSnapshot makes the data directory of a member of a new cluster from an
+// Import makes the data directory of a member of a new cluster from an
 // etcd snapshot. Every member of the cluster must be made from the same file,
 // with the same options, --initial-cluster and token: the cluster's id depends on
 // all of them, and members of different clusters refuse each other.
 // After an interrupted call, Start refuses the directory until the call is repeated.
-func ImportSnapshot(cfg Config, file string, o ImportOptions) (Imported, error) {
+func Import(cfg settings.Config, file string, o ImportOptions) (Imported, error) {
 	r, err := install(importCommand, cfg, file, o)
 	return r.Imported, err
 }

@@ -1,4 +1,4 @@
-package server
+package offline
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
@@ -47,7 +48,7 @@ type installation struct {
 	raise         int64    // what read has added to the snapshot's revision
 }
 
-func install(command string, cfg Config, file string, o ImportOptions) (r Restored, err error) {
+func install(command string, cfg settings.Config, file string, o ImportOptions) (r Restored, err error) {
 	in, err := newInstallation(command, cfg, file, o)
 	if err != nil {
 		return r, err
@@ -86,11 +87,11 @@ func install(command string, cfg Config, file string, o ImportOptions) (r Restor
 	return r, errors.Join(err, lock.Close())
 }
 
-func newInstallation(command string, cfg Config, file string, o ImportOptions) (*installation, error) {
+func newInstallation(command string, cfg settings.Config, file string, o ImportOptions) (*installation, error) {
 	if cfg.InitialCluster == "" && (cfg.Discovery.Wanted() || cfg.DiscoverySRV != "") && !o.AllowFewerMembers {
 		return nil, fmt.Errorf("%s does not use discovery, so this member would form a cluster of one: %s", command, listAllMembers)
 	}
-	cfg.InitialClusterState, cfg.DiscoverySRV, cfg.Discovery = "new", "", DefaultConfig().Discovery
+	cfg.InitialClusterState, cfg.DiscoverySRV, cfg.Discovery = "new", "", settings.DefaultConfig().Discovery
 	set, err := settings.CheckNew(cfg)
 	if err != nil {
 		return nil, err
@@ -119,7 +120,7 @@ func (in *installation) checkFolder() error {
 	}
 	if err == nil && (state == datadir.EtcdOnly || state == datadir.EtcdBeside || state == datadir.ImportedInPlace) {
 		err = fmt.Errorf("%w: %s holds etcd's database; stop etcd if it runs there, run `%s`, and repeat the restore",
-			ErrForeign, f.Folder(), moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
+			identity.ErrForeign, f.Folder(), moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
 	}
 	return err
 }
@@ -351,7 +352,7 @@ func (in *installation) read(database string, withoutValues bool) (*state.Import
 
 // unreadable adds the file's name to an error of package interchange, and advice if the content is damaged.
 func (in *installation) unreadable(err error) error {
-	if errors.Is(err, ErrBadSnapshot) {
+	if errors.Is(err, interchange.ErrBadFile) {
 		return fmt.Errorf("%s: %w; another member's snapshot or an earlier backup may be intact", in.file, err)
 	}
 	return fmt.Errorf("%s: %w", in.file, err)
