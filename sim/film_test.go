@@ -134,7 +134,7 @@ func TestTellMistakes(t *testing.T) {
 		"put x 1 lease":                     "the name of a lease",
 		"rule 6":                            "a mutant ID and the text of the rule",
 		"put x 1 locally":                   "the end of the line",
-		"\xff\xfeh":                         "odd number of bytes",
+		"\xff\xfeh":                         "has an invalid character",
 		"put x 1 by":                        "a client name",
 		"at event 3 tell something":         "expected an action",
 		"expect leader\nrule 6 do as I say": "must precede the first step",

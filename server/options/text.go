@@ -1,7 +1,6 @@
 package options
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 	"sync"
@@ -24,12 +23,6 @@ func plainText(content []byte) (string, error) {
 	}
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		if !utf8.ValidString(line) {
-			if !utf8.ValidString(withoutComment(line)) {
-				return "", fmt.Errorf("line %d: the file is not UTF-8 (probably a Windows code page or Latin-1): save it as UTF-8", i+1)
-			}
-			line = strings.ToValidUTF8(line, "?")
-		}
 		if !isContent(line) {
 			line = strings.TrimSpace(line) // YAML refuses tabs even there
 		}
@@ -37,25 +30,6 @@ func plainText(content []byte) (string, error) {
 	}
 	dropFence(lines)
 	return strings.Join(lines, "\n"), nil
-}
-
-// withoutComment returns a line up to its comment.
-func withoutComment(line string) string {
-	quote := rune(0)
-	before := ' '
-	for i, r := range line {
-		switch {
-		case quote != 0 && r == quote:
-			quote = 0
-		case quote != 0:
-		case r == '#' && (before == ' ' || before == '\t'):
-			return line[:i]
-		case (r == '"' || r == '\'') && strings.ContainsRune(" \t:[{,", before):
-			quote = r
-		}
-		before = r
-	}
-	return line
 }
 
 // oddSpaces are spaces that YAML takes for letters.

@@ -24,10 +24,8 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"byte-order mark":                "\ufeff" + plain,
 		"UTF-16 of Windows":              inUTF16("\ufeff"+plain, binary.LittleEndian),
 		"UTF-16, big-endian":             inUTF16("\ufeff"+plain, binary.BigEndian),
-		"UTF-16 without a mark":          inUTF16(plain, binary.LittleEndian),
 		"CRLF":                           strings.ReplaceAll(plain, "\n", "\r\n"),
 		"CR":                             strings.ReplaceAll(plain, "\n", "\r"),
-		"Latin-1 in a comment":           "# caf\xe9 'n' \"x\n" + plain + "# \xfc\n",
 		"no-break spaces":                strings.ReplaceAll(plain, " ", "\u00a0"),
 		"no-break space at the end":      strings.Replace(plain, "name: a", "name: a\u00a0", 1),
 		"ideographic spaces":             strings.ReplaceAll(plain, ": ", ":\u3000"),
@@ -56,7 +54,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 // line is to be changed, and how.
 func TestFileErrorsNameCauseAndLine(t *testing.T) {
 	for file, want := range map[string]string{
-		"name: a\ndata-dir: caf\xe9\n":                                       "line 2: the file is not UTF-8",
+		"name: a\ndata-dir: caf\xe9\n":                                       "line 2: the text is not UTF-8",
 		"name: a\nclient-transport-security:\n\tcert-file: x\n  key-file: y": `line 3: tabs and spaces are mixed in the indentation: use spaces: "cert-file: x"`,
 		"name: a\nEOF":                           `line 2: could not find expected ':': "EOF"`,
 		"name: a\ndata-dir:/x\nwal-dir: x":       `line 2: a space is missing after the colon: "data-dir:/x"`,
@@ -76,7 +74,7 @@ func TestFileErrorsNameCauseAndLine(t *testing.T) {
 		"--discovery-password p":                 `"key: value": "--discovery-password …"`,
 		"name：a":                                 `line 1: write the colon as ":"`,
 		"\"discovery-password\": p: q":           "line 1: mapping values are not allowed in this context: \"\\\"discovery-password\\\":…\"",
-		"\xff\xfen\x00a":                         "an odd number of bytes: save it as UTF-8",
+		"\xff\xfen\x00a":                         "line 1: the text starts in UTF-16 but has an invalid character",
 	} {
 		_, err := parse(t, "", "", file)
 		if err == nil || !strings.Contains(err.Error(), want) {

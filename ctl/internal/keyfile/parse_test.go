@@ -90,7 +90,7 @@ var badFiles = []struct{ text, want string }{
 	{"[server]\nport = 1\n", "pass --format env, properties or toml"},
 	{`{"header":{"cluster_id":1,"member_id":2,"revision":1,"raft_term":2}}`, "has no keys"},
 	{"a: !secret x\n", "line 1, column 4: unknown YAML tag !secret"},
-	{"a: 1\nb: caf\xe9\n", "line 2, column 7: byte 0xe9 is not UTF-8"},
+	{"a: 1\nb: caf\xe9\n", "line 2, column 7: the text is not UTF-8"},
 	{"a: \x1b[2J\n", "line 1, column 4: control character U+001B"},
 	{"a: 'x\u0085y'\n", "line 1, column 6: ambiguous line break"},
 	{"'': 1\n", "line 1, column 1: the key is empty"},

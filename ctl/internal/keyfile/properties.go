@@ -1,13 +1,11 @@
 package keyfile
 
 import (
-	"errors"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"unicode/utf16"
-	"unicode/utf8"
 
 	"github.com/magiconair/properties"
 	"go.yaml.in/yaml/v3"
@@ -17,11 +15,10 @@ import (
 // library gets one entry at a time, because it reports neither positions nor duplicates.
 type propertiesParser struct {
 	*reader
-	documents    []*yaml.Node
-	entries      int
-	utf8, latin1 int // the first line with an entry in that encoding that isn't ASCII
-	section      int // the indentation of the entry before if that entry is "name:", or else -1
-	listIndent   int // the indentation of the entry before if that entry ends with a comma, or else -1
+	documents  []*yaml.Node
+	entries    int
+	section    int // the indentation of the entry before if that entry is "name:", or else -1
+	listIndent int // the indentation of the entry before if that entry ends with a comma, or else -1
 }
 
 func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
@@ -55,9 +52,6 @@ func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
 		}
 		p.checkIndentation(at, indent, entry)
 		p.checkStructure(at, entry)
-	}
-	if p.latin1 > 0 {
-		r.warn(&yaml.Node{Line: p.latin1}, false, "the text is not UTF-8, so it is read as ISO 8859-1, as in Java: if the file has another encoding, save it as UTF-8")
 	}
 	return p.documents, nil
 }
@@ -128,10 +122,6 @@ func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
 	if p.entries++; p.entries > KeysMax {
 		return errorAt(at, "%s", tooManyValues)
 	}
-	entry, err := p.decode(at.Line, entry)
-	if err != nil {
-		return errorAt(at, "%v", err)
-	}
 	switch {
 	case entry[0] == '=' || entry[0] == ':':
 		return errorAt(at, "the key is empty: give it a name")
@@ -153,30 +143,6 @@ func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
 		document.Content = append(document.Content, textNode(name, at.Line, 0), textNode(value, at.Line, 0))
 	}
 	return nil
-}
-
-// decode returns an entry as UTF-8. Like Java's resource bundles, a file that is not UTF-8 is ISO 8859-1.
-func (p *propertiesParser) decode(line int, entry string) (string, error) {
-	valid := utf8.ValidString(entry)
-	if valid && p.utf8 == 0 && utf8.RuneCountInString(entry) < len(entry) {
-		p.utf8 = line
-	}
-	if !valid && p.latin1 == 0 {
-		p.latin1 = line
-	}
-	if p.utf8 > 0 && p.latin1 > 0 {
-		return "", errors.New("line " + strconv.Itoa(p.utf8) + " is UTF-8, but line " + strconv.Itoa(p.latin1) + " is not: save the file as UTF-8")
-	}
-	if valid {
-		return entry, nil
-	}
-	runes := make([]rune, len(entry))
-	for i := range len(entry) {
-		if runes[i] = rune(entry[i]); 0x80 <= runes[i] && runes[i] < 0xa0 {
-			return "", errors.New("the text is neither UTF-8 nor ISO 8859-1: save the file as UTF-8")
-		}
-	}
-	return string(runes), nil
 }
 
 var surrogatePair = sync.OnceValue(func() *regexp.Regexp {

@@ -19,11 +19,11 @@ import (
 
 // parseDocuments returns the trees of a file's documents, and sets r.Format if the syntax decides it.
 func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, error) {
-	text, err := textfile.Decode(content)
+	text, err := decode(content)
 	if err != nil {
 		return nil, err
 	}
-	if !strings.Contains(text, "\x00") && hasUTF8Tail(content) {
+	if hasUTF8Tail(content) {
 		return nil, &Error{Line: strings.Count(text, "\n") + 1, Cause: "the file starts in UTF-16 but continues in UTF-8, as after appending with >>: save it as UTF-8, and add the last lines again"}
 	}
 	if named := formatOf(name, text); r.Format == Auto && named != Auto && !isStructured(text) {
@@ -67,6 +67,15 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 		fault.Cause += "; " + otherFormats
 	}
 	return []*yaml.Node{root}, err
+}
+
+// decode returns a file's text. An error has the line and the column.
+func decode(content []byte) (string, error) {
+	text, err := textfile.Decode(content)
+	if at := (*textfile.Error)(nil); errors.As(err, &at) {
+		return "", &Error{Line: at.Line, Column: at.Column, Cause: at.Cause}
+	}
+	return text, err
 }
 
 const (
@@ -164,14 +173,12 @@ func errorAtOffset(text string, offset int, format string, args ...any) error {
 	return &Error{line, column, fmt.Sprintf(format, args...)}
 }
 
-// checkCharacters refuses bytes that a parser would replace silently, or report without a place. A properties file can
-// have form feeds, and its parser checks the encoding.
+// checkCharacters refuses control characters, which a parser would report without a place. A properties file can have
+// form feeds.
 func checkCharacters(text string, properties bool) error {
 	for i, r := range text {
 		switch {
-		case properties && (r == utf8.RuneError || r == '\f'):
-		case r == utf8.RuneError && !strings.HasPrefix(text[i:], "\ufffd"):
-			return errorAtOffset(text, i, "byte 0x%02x is not UTF-8: save the file as UTF-8 or UTF-16", text[i])
+		case properties && r == '\f':
 		case r < ' ' && r != '\n' && r != '\t':
 			return errorAtOffset(text, i, `control character %U: remove it, or write \u%04x inside double quotes`, r, r)
 		}

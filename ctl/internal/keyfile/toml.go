@@ -11,8 +11,6 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
 // tomlParser builds the node tree from the library's syntax tree, in which numbers and dates are as typed. The
@@ -48,7 +46,7 @@ const (
 
 // CheckTOML returns the first fault in a TOML document, or nil.
 func CheckTOML(content []byte) error {
-	text, err := textfile.Decode(content)
+	text, err := decode(content)
 	if err == nil {
 		_, err = new(reader).parseTOML(text)
 	}

@@ -13,8 +13,6 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
 func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
@@ -51,7 +49,7 @@ var documentStart = sync.OnceValue(func() *regexp.Regexp {
 
 // YAMLWarning returns the first place at which YAML text is probably misread, or nil.
 func YAMLWarning(content []byte) *Warning {
-	text, err := textfile.Decode(content)
+	text, err := decode(content)
 	var r reader
 	if err == nil {
 		_, err = r.parseYAML(text)

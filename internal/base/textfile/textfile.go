@@ -1,39 +1,83 @@
-// Package textfile reads text files as common editors save them: UTF-8 or UTF-16, with or without a
-// byte-order mark, and with LF, CRLF or CR line endings.
+// Package textfile turns the bytes of a text file into text. A file is UTF-8, unless its byte-order mark says UTF-16.
+// The package guesses no encoding, because a wrong guess would give a file another meaning.
 package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
-	"errors"
+	"fmt"
 	"strings"
 	"unicode/utf16"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Decode returns the text with Unix's line ends. Bytes that are no UTF-8 stay as they are.
-func Decode(content []byte) (string, error) {
-	text, err := decode(content)
-	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n"), err
+// Error is the first place at which a file is not text.
+type Error struct {
+	Line, Column int // both count from 1
+	Cause        string
 }
 
-// decode decodes UTF-16, which Windows' editors and PowerShell write, and drops the
-// byte-order mark.
-func decode(content []byte) (string, error) {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(content, []byte{0xff, 0xfe}), len(content) > 1 && content[0] != 0 && content[1] == 0:
-		order = binary.LittleEndian
-	case bytes.HasPrefix(content, []byte{0xfe, 0xff}), len(content) > 1 && content[0] == 0 && content[1] != 0:
-		order = binary.BigEndian
-	default:
-		return strings.TrimPrefix(string(content), "\ufeff"), nil
+func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Cause) }
+
+// Decode returns the text without its byte-order mark, and with LF for each CRLF or CR. The text is valid UTF-8 and has
+// no NUL. Otherwise the error is an *Error.
+func Decode(content []byte) (string, error) {
+	// The UTF-8 decoder in place of Nop would silently replace invalid bytes.
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
+	if err != nil {
+		return "", err
 	}
-	if len(content)%2 != 0 {
-		return "", errors.New("the file has a UTF-16 byte-order mark but an odd number of bytes: save it as UTF-8")
+	text := string(decoded)
+	if i := strings.IndexByte(text, 0); i >= 0 {
+		return "", errorAfter(text[:i], "the text has a NUL byte, as in UTF-32 or in UTF-16 without a byte-order mark: save it as UTF-8")
 	}
-	units := make([]uint16, len(content)/2)
-	for i := range units {
-		units[i] = order.Uint16(content[2*i:])
+	if i := firstInvalid(text); i >= 0 {
+		return "", errorAfter(text[:i], "the text is not UTF-8 (probably a Windows code page or Latin-1): save it as UTF-8")
 	}
-	return strings.TrimPrefix(string(utf16.Decode(units)), "\ufeff"), nil
+	if i := firstReplaced(text, content); i >= 0 {
+		return "", errorAfter(text[:i], "the text starts in UTF-16 but has an invalid character: correct the line, and save it as UTF-8")
+	}
+	return withLF(text), nil
+}
+
+func withLF(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
+}
+
+// firstInvalid returns the offset of the first byte that is not UTF-8, or -1.
+func firstInvalid(text string) int {
+	for i, r := range text {
+		if r == utf8.RuneError && !strings.HasPrefix(text[i:], "\ufffd") {
+			return i
+		}
+	}
+	return -1
+}
+
+// firstReplaced returns the offset of the first U+FFFD in the text that the content doesn't have, or -1. The UTF-16
+// decoder reports no error: it writes U+FFFD for half of a surrogate pair, and for an odd last byte.
+func firstReplaced(text string, content []byte) int {
+	if utf8.Valid(content) {
+		return -1
+	}
+	replacement := []byte{0xff, 0xfd}
+	if content[0] == 0xff { // little-endian
+		replacement = []byte{0xfd, 0xff}
+	}
+	rest := content[2:] // after the byte-order mark
+	for i, r := range text {
+		if r == utf8.RuneError && !bytes.HasPrefix(rest, replacement) {
+			return i
+		}
+		rest = rest[2*utf16.RuneLen(r):]
+	}
+	return -1
+}
+
+func errorAfter(before, cause string) *Error {
+	before = withLF(before)
+	lineStart := strings.LastIndexByte(before, '\n') + 1
+	return &Error{Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(before[lineStart:]) + 1, Cause: cause}
 }

@@ -93,7 +93,8 @@ var malformed = map[string]string{
 	"\ufeff |\t|":                 "the input is empty",
 	"||hello":                     `line 3: unrecognized format: "hello"`,
 	"\x1b[2J":                     `line 1: unrecognized format: "\x1b[2J"`,
-	"\xff\xfe0":                   "odd number of bytes",
+	"0\x00 \x00":                  "line 1: the text has a NUL byte",
+	"\xff\xfe0":                   "has an invalid character",
 	"{:type :invoke, :process 0}": `line 1: the operation has no field "f"`,
 	"INFO  jepsen.core - Worker":  "no operations",
 	":nemesis :info :start nil":   "no operations",
@@ -201,7 +202,7 @@ func TestEncodings(t *testing.T) {
 			for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
 				b = order.AppendUint16(b, unit)
 			}
-			contents = append(contents, b, b[2:])
+			contents = append(contents, b)
 		}
 		for _, content := range contents {
 			if file := parse(t, content); file.Format != format || check(file.History) != lin.Violated {
