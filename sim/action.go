@@ -86,7 +86,7 @@ func (a Action) String() string {
 func (a *Action) Text() string {
 	b := &strings.Builder{}
 	b.WriteString(a.Verb)
-	if v := verbNamed(a.Verb); v != nil {
+	if v := verbs[a.Verb]; v != nil {
 		for _, p := range v.params {
 			p.format(b, a)
 		}
@@ -110,7 +110,7 @@ func (a *Action) Members() (ids []raft.NodeID) {
 
 // perform executes an action now, and reports whether it applied. An action that didn't apply is not recorded.
 func (w *World) perform(a Action) bool {
-	v := verbNamed(a.Verb)
+	v := verbs[a.Verb]
 	if v == nil {
 		panic("sim: unknown action " + a.Verb)
 	}
@@ -122,7 +122,7 @@ func (w *World) perform(a Action) bool {
 		w.script = w.script[:len(w.script)-1]
 		return false
 	}
-	w.count.countAction(a.Verb)
+	w.count.add("action " + a.Verb)
 	w.trace.line(w.now, eventFault, uint8(a.Who.ID), "%s", a.Text())
 	w.observer.note(Note{Kind: NoteAction, Node: uint8(a.Who.ID), Text: a.Text()})
 	w.observer.faultsChanged()

@@ -147,7 +147,7 @@ func ParseAction(text string) (Action, error) {
 
 // action reads the rest of a line.
 func (t *tokens) action() (Action, error) {
-	v := verbNamed(t.Peek())
+	v := verbs[t.Peek()]
 	if v == nil {
 		return Action{}, t.WantOf("an action", verbNames())
 	}

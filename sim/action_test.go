@@ -64,7 +64,7 @@ func TestActionText(t *testing.T) {
 	}
 }
 
-// Shorthands and former names are read, and written in full.
+// Shorthands are read, and written in full.
 func TestActionShorthands(t *testing.T) {
 	for text, want := range map[string]string{
 		"cut 1-2":           "at 0 cut 1>2 2>1",
@@ -76,10 +76,6 @@ func TestActionShorthands(t *testing.T) {
 		"pause 1 1500ms":    "at 0 pause 1 1.5s",
 		"slow 1>2 3-2 1µs":  "at 0 slow 1>2 3>2 2>3 1us",
 		"\tkill\u00a01\r\n": "at 0 kill 1",
-		"lure 2":            "at 0 attract-clients 2",
-		"doubt 2 for 1s":    "at 0 read-back 2 for 1s",
-		"curtail 2 pick 1":  "at 0 cut-log 2 pick 1",
-		"twin 2":            "at 0 second-process 2",
 	} {
 		if a, err := ParseAction(text); err != nil || a.String() != want {
 			t.Errorf("%v: %q is %q, want %q", err, text, a, want)

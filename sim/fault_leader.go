@@ -245,7 +245,7 @@ func (f *faultPlanner) lateAcks() bool {
 // suitLateAcks gives lateAcks a wide pipeline and early compaction. Otherwise the follower would merely lag, as on any
 // slow link.
 func (p *Plan) suitLateAcks() {
-	if *p.interval(faultLateAcks) == 0 {
+	if p.Faults[faultLateAcks] == 0 {
 		return
 	}
 	p.Raft.InflightMessagesMax, p.Raft.InflightBytesMax = 64, 1<<20

@@ -41,7 +41,7 @@ func (f *faultPlanner) redundantSnapshot() bool {
 // faultSettings returns the settings that the enabled extra faults need. A scenario with "swarm" doesn't get them
 // from its seed, so [Script] states them.
 func (p *Plan) faultSettings() []setting {
-	if *p.interval(faultRedundantSnapshot) == 0 {
+	if p.Faults[faultRedundantSnapshot] == 0 {
 		return nil
 	}
 	return []setting{

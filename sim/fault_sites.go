@@ -42,8 +42,8 @@ func (p *Plan) aimAtSites(o Options) {
 	}
 	kind := pick(d, recoveryFaults...)
 	for left := pick(d, 2, 3); left > 0; kind = faultKind(d.IntN(int(faultKinds))) {
-		if *p.interval(kind) == 0 {
-			*p.interval(kind) = min(faultTable[kind].meanMin, second)
+		if p.Faults[kind] == 0 {
+			p.Faults[kind] = min(faultTable[kind].meanMin, second)
 			left--
 		}
 	}

@@ -157,11 +157,11 @@ func init() {
 		faultOvertaken:      {"overtaken-leader", 25, second, 3 * second, (*faultPlanner).overtaken},
 		faultLateOrder:      {"late-order", 20, second, 3 * second, (*faultPlanner).lateOrder},
 	}
-	addNewerFaults()
+	addStagedFaults()
 }
 
-// addNewerFaults adds the kinds from firstFaults on (Plan.NewerFaults, Plan.extraFaults).
-func addNewerFaults() {
+// addStagedFaults adds the kinds that stage a particular situation.
+func addStagedFaults() {
 	faultTable[faultOperator] = fault{"operator", 50, 300 * millisecond, 3 * second, (*faultPlanner).operate}
 	faultTable[faultLateAcks] = fault{"late-acks", 25, second, 3 * second, (*faultPlanner).lateAcks}
 	faultTable[faultFailedJoiner] = fault{"failed-joiner", 25, second, 4 * second, (*faultPlanner).failedJoiner}
@@ -220,7 +220,7 @@ func (f *faultPlanner) start() {
 		f.sites = newSiteFaults(f.w)
 	}
 	for kind := range faultTable {
-		if *f.w.plan.interval(faultKind(kind)) > 0 {
+		if f.w.plan.Faults[kind] > 0 {
 			f.schedule(faultKind(kind))
 			f.w.count.add(CountKindsOn)
 		}
@@ -228,7 +228,7 @@ func (f *faultPlanner) start() {
 }
 
 func (f *faultPlanner) schedule(kind faultKind) {
-	f.w.strikeAfter(f.d.Around(*f.w.plan.interval(kind)), func() {
+	f.w.strikeAfter(f.d.Around(f.w.plan.Faults[kind]), func() {
 		if !f.running {
 			return
 		}
@@ -477,7 +477,7 @@ func (p *Plan) restrict(names []string) {
 		return
 	}
 	for i := range faultKinds {
-		f, interval := &faultTable[i], p.interval(i)
+		f, interval := &faultTable[i], &p.Faults[i]
 		if !slices.Contains(names, f.name) && !slices.Contains(names, groupOf(f.name)) {
 			*interval = 0
 			continue

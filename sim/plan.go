@@ -31,11 +31,7 @@ type Plan struct {
 	// ClockPPM is the maximum additional drift during a clock fault.
 	ClockPPM int64
 	// Faults has the mean interval of each kind of fault in µs, or 0 if the kind is disabled.
-	Faults [firstFaults]int64
-	// NewerFaults continues Faults, whose length is part of the released API.
-	NewerFaults [exportedFaults - firstFaults]int64
-	// extraFaults continues NewerFaults, whose type is released too. See drawExtraFaults.
-	extraFaults [faultKinds - exportedFaults]int64
+	Faults [faultKinds]int64
 	// OutageMean is the mean duration of a fault, µs.
 	OutageMean int64
 	// ReplaceDamaged makes operators replace members with damaged disks. BeyondBudget allows damage to any number of
@@ -189,7 +185,7 @@ func newPlan(o Options) Plan {
 	if slices.Contains(o.Faults, bySite) {
 		p.aimAtSites(o)
 	}
-	p.relay = *p.interval(faultFirewall) > 0 || *p.interval(faultLongCut) > 0
+	p.relay = p.Faults[faultFirewall] > 0 || p.Faults[faultLongCut] > 0
 	p.suitLateAcks()
 	p.volumes = drawsVolumes(o)
 	p.drawPriorities(o)
@@ -326,7 +322,7 @@ const faultsApart = 3
 
 // drawFaults enables each kind of fault with its probability. If it has enabled none, it enables kills and partitions.
 func drawFaults(d draw, p *Plan) {
-	if !p.enableFaults(d, 0, exportedFaults) {
+	if !p.enableFaults(d, 0, firstExtraFault) {
 		p.Faults[faultKill] = second
 		p.Faults[faultPartition] = second
 	}
@@ -336,7 +332,7 @@ func drawFaults(d draw, p *Plan) {
 func (p *Plan) enableFaults(d draw, from, to faultKind) (enabled bool) {
 	for kind := from; kind < to; kind++ {
 		if f := &faultTable[kind]; d.Percent(f.percent) {
-			*p.interval(kind), enabled = faultsApart*d.Between(f.meanMin, f.meanMax), true
+			p.Faults[kind], enabled = faultsApart*d.Between(f.meanMin, f.meanMax), true
 		}
 	}
 	return enabled
@@ -346,12 +342,15 @@ func (p *Plan) enableFaults(d draw, from, to faultKind) (enabled bool) {
 // of mutants use these seeds.
 const plainSeeds = 20
 
-// drawExtraFaults enables the kinds from exportedFaults on, in two seeds of five. These kinds have their own random
+// firstExtraFault is the first kind that drawExtraFaults draws.
+const firstExtraFault = faultFirewall
+
+// drawExtraFaults enables the kinds from firstExtraFault on, in two seeds of five. These kinds have their own random
 // stream, because saved scenarios take their settings from a seed. The modulus is
 // coprime to 2 and 3, by which a seed selects its final checks.
 func (p *Plan) drawExtraFaults() {
 	if rest := p.Seed % 5; p.Seed > plainSeeds && (rest == 2 || rest == 3) {
-		p.enableFaults(newDraw(p.Seed, "extra faults"), exportedFaults, faultKinds)
+		p.enableFaults(newDraw(p.Seed, "extra faults"), firstExtraFault, faultKinds)
 	}
 }
 
@@ -373,30 +372,13 @@ func (p *Plan) Print(w io.Writer) {
 	p.stated.print(w)
 }
 
-// Plan.Faults holds the kinds below firstFaults, and Plan.NewerFaults the remaining kinds below exportedFaults.
-const (
-	firstFaults    = 53
-	exportedFaults = 64
-)
-
-// interval is the mean time between two faults of a kind, µs; 0: it is off.
-func (p *Plan) interval(kind faultKind) *int64 {
-	switch {
-	case kind < firstFaults:
-		return &p.Faults[kind]
-	case kind < exportedFaults:
-		return &p.NewerFaults[kind-firstFaults]
-	}
-	return &p.extraFaults[kind-exportedFaults]
-}
-
 func (p *Plan) faultList() string {
 	var on []string
 	if p.bySite {
 		on = append(on, bySite)
 	}
 	for i := range faultKinds {
-		if mean := *p.interval(i); mean > 0 {
+		if mean := p.Faults[i]; mean > 0 {
 			on = append(on, fmt.Sprintf("%s/%s", faultTable[i].name, micros(mean)))
 		}
 	}

@@ -45,10 +45,9 @@ type Scenario struct {
 	experiment experiment
 	settings   []setting
 	statements []statement
-	inserted   []insertion  // in order of their events
-	only       string       // while parsing: the variant of the current section
-	defined    []string     // while parsing: the names that name steps have defined
-	ruleAt     syntax.Place // of the rule's ID
+	inserted   []insertion // in order of their events
+	only       string      // while parsing: the variant of the current section
+	defined    []string    // while parsing: the names that name steps have defined
 }
 
 // setting overrides one field of the plan.
@@ -147,7 +146,7 @@ func (s *Scenario) line(t *tokens, text string) error {
 		return err
 	}
 	if section, err := s.section(t); section {
-		return first(s.checkRule(), err)
+		return err
 	}
 	begin := *t
 	st := statement{line: t.LineNumber, text: text, at: -1, only: s.only}
@@ -183,11 +182,8 @@ func (s *Scenario) line(t *tokens, text string) error {
 		s.defined = append(s.defined, do.name)
 	case *claim:
 		do.seed = s.Seed
-		return s.checkRule()
 	case *annotation:
 		return s.annotate(do, &begin)
-	case *showStep, *viewStep:
-		return s.checkRule()
 	}
 	return nil
 }
@@ -212,12 +208,12 @@ func (s *Scenario) setup(t *tokens) (bool, error) {
 		s.Lesson = int(v)
 		return true, first(err, t.End())
 	case "rule":
-		s.ruleAt = t.Place()
+		at := t.Place()
 		s.Rule.Bug, s.Rule.Text = t.Next(), strings.Join(t.Rest(), " ")
 		if s.Rule.Text == "" {
 			return true, t.Want("a mutant ID and the text of the rule")
 		}
-		return true, nil
+		return true, checkRule(s.Rule, at)
 	case "seed":
 		v, err := strconv.ParseUint(t.Peek(), 10, 64)
 		if err != nil {

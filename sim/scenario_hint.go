@@ -62,14 +62,13 @@ func builtInRules() []string {
 	return slices.DeleteFunc(slices.Clone(mutantIDs), func(id string) bool { return !Rule{Bug: id}.BuiltIn() })
 }
 
-// checkRule refuses a rule line whose ID is unknown. Release 7399a92 accepted any ID, and its files must keep working, so
-// the parser calls this only at the lines of a lesson that the release lacked.
-func (s *Scenario) checkRule() error {
-	if r := s.Rule; r.Bug == "" || r.BuiltIn() || slices.Contains(mutantIDs, r.Bug) {
+// checkRule refuses a rule line whose ID is unknown.
+func checkRule(r Rule, at syntax.Place) error {
+	if r.BuiltIn() || slices.Contains(mutantIDs, r.Bug) {
 		return nil
 	}
-	return s.ruleAt.Fail("unknown rule %q; use a built-in rule (%s), or a mutant from \"holdfast sim --bug list\"",
-		s.Rule.Bug, strings.Join(builtInRules(), ", "))
+	return at.Fail("unknown rule %q; use a built-in rule (%s), or a mutant from \"holdfast sim --bug list\"",
+		r.Bug, strings.Join(builtInRules(), ", "))
 }
 
 // mutantIDs repeats the IDs of sim/mutants, which is a program and can't be imported. TestMutantIDs compares the two.
@@ -81,7 +80,7 @@ var mutantIDs = strings.Fields(`
 	65b 66a 66b 66c 66d 66e 67a 67b 67d 68 69a 69b 69c 69d 69e 70 71 72a 72b 73a 73b 73c 73d 73e 74a 74b 74c 75a 75b 75c 76
 	77a 77b 77c 78a 78b 78c 78d 78e 78f 79a 79b 79c 79d 79e 79f 80a 80b 80c 81a 81b 81c 81d 82a 82b 82c 82d 83a 83b 83c 83d
 	83e 83f 83g 83h 83i 83j 83k 84a 84b 84c 84d 84e 85a 85b 85c 85d 85e 100a 100b 100c 100d 100e 101a 101b 101c 101d 102a
-	102b 102c 102d 102e 102f 102g 103a 103b 103c 103d 104a 104b 104c 105a 105b 120 121 122 123 140a 140b 141a 141b
+	102b 102c 102d 102e 102f 102g 103a 103b 103c 103d 104a 104b 104c 105a 120 121 122 123 140a 140b 141a 141b
 	141c 141d 142a
 	142b 142c 142d 142e 143 144 145 146a 146b 146c 147 148a 148b 149a 149b 149c 149d 149e 149f 160a 160b 160c 160d
 	161a 161b 161c 161d 161e 161f 162a 162b 162c 162d 163 164 165 166

@@ -71,16 +71,13 @@ func TestMistypedMembers(t *testing.T) {
 
 func TestUnknownRule(t *testing.T) {
 	const want = `line 2, column 6: unknown rule "999"; use a built-in rule (1b, 6, 10a, 17, 21, 35b, 37, 38), or a mutant from "holdfast sim --bug list"`
-	for _, steps := range []string{"claim not leader", "with-rule:", "without-rule:", "show roles", "view wal"} {
+	for _, steps := range []string{"claim not leader", "with-rule:", "without-rule:", "show roles", "view wal", "wait 1ms"} {
 		if _, err := ParseScenario("nodes 3\nrule 999 A made-up rule.\n" + steps); err == nil || err.Error() != want {
 			t.Errorf("%s: got %v, want %s", steps, err, want)
 		}
 	}
-	// Release 7399a92 accepted the last two files. It had a mutant 7b.
-	for _, text := range []string{"rule 23 A mutant.\nclaim not leader", "rule 7b R.\nwait 1ms", "rule mine R.\nexpect leader\ntell with-rule Hello"} {
-		if got := failureOf(t, text); got != "" {
-			t.Errorf("%q: %s", text, got)
-		}
+	if got := failureOf(t, "rule 23 A mutant.\nclaim not leader"); got != "" {
+		t.Errorf("a mutant as a rule: %s", got)
 	}
 }
 

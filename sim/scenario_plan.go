@@ -24,7 +24,7 @@ func (s *Scenario) plan(program bool) (Plan, error) {
 		p.Load.Clients = s.Clients
 	}
 	for kind := range faultKinds {
-		*p.interval(kind) = 0
+		p.Faults[kind] = 0
 	}
 	s.experiment.stated.apply(&p)
 	p.useDisk(s.experiment.disk.profile)

@@ -64,7 +64,7 @@ func (t *tokens) step() (step, error) {
 	case "claim":
 		return t.claim()
 	}
-	if verbNamed(t.Peek()) == nil {
+	if verbs[t.Peek()] == nil {
 		return nil, t.WantOf("an action or another step", slices.Concat(verbNames(), stepNames, experimentWords))
 	}
 	a, err := t.action()

@@ -55,8 +55,6 @@ func CheckWithoutRule(s *Scenario) error {
 	switch {
 	case s == nil || s.Rule.Bug == "":
 		return errors.New("the run has no rule to remove; choose a scenario with a rule line, such as figure-8")
-	case s.checkRule() != nil:
-		return publicError(s.checkRule())
 	case !s.Rule.BuiltIn():
 		return fmt.Errorf("removing rule %s needs another build; use --bug %[1]s", s.Rule.Bug)
 	}

@@ -29,7 +29,7 @@ func (f *simFlags) noteIgnoredFlags(c *cobra.Command) {
 	}
 }
 
-// noteIgnoredLines names the lines of a scenario that have no effect. Released builds accept them too.
+// noteIgnoredLines names the lines of a scenario that have no effect.
 func noteIgnoredLines(c *cobra.Command, s *sim.Scenario) {
 	if len(s.Faults) > 0 && !s.Swarm {
 		fmt.Fprintln(c.ErrOrStderr(), "the faults line has no effect without a swarm line; write each fault as an action, such as crash 1")
