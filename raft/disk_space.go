@@ -8,7 +8,7 @@ import "slices"
 // reports the condition to the leader by setting Reject in each HeartbeatReply. The leader can then
 // transfer leadership to a member with free space, and can tell when no quorum is able to store
 // more entries. In return, the leader sets Reject in each Heartbeat to such a member while the
-// other members form a quorum that has space. Releases without a feature neither set nor read its flag.
+// other members form a quorum that has space.
 
 // SetNoRoom sets whether this member's disk is nearly full.
 func (n *Node) SetNoRoom(noRoom bool) { n.noRoom = noRoom }

@@ -19,8 +19,6 @@ type PeerReport struct {
 	// ReadsLineage is true if the peer's release can decode log entries that contain a [Lineage] or a
 	// [Stamp].
 	ReadsLineage bool
-	// ReadsUnsynced is true if the peer's release understands Message.Unsynced.
-	ReadsUnsynced bool
 	// RevisionFloor is the lowest revision at which the peer's state machine may continue (see
 	// Lineage.RevisionFloor). It is set only by a peer that was restored from a backup and has had no leader
 	// since.
@@ -29,9 +27,6 @@ type PeerReport struct {
 	// ticks, or 0 if the timeout is unknown.
 	Priority      int32
 	ElectionTicks int
-	// LacksPriorities is true if the peer's release ignores priorities. While such a peer is a voter, this member
-	// ignores priorities too.
-	LacksPriorities bool
 }
 
 // peerReports holds the latest PeerReport of each peer, and strengthens the election restriction.

@@ -14,16 +14,10 @@ import (
 // compareSuccessors returns a negative number if a should become leader before b, and 0 if neither is preferred.
 // A higher priority comes first. Among equal priorities, a timeout counts for each time that it doubles the shortest
 // timeout, because the ranges of the randomized timeouts then no longer overlap.
-//
-// No member is preferred while a voter's release has no priorities, because that voter campaigns in the order of IDs.
 func (n *Node) compareSuccessors(a, b NodeID) int {
 	shortest := n.cfg.ElectionTicks
 	for _, m := range n.config().Members {
-		switch r := n.reportOf(m.ID); {
-		case !m.votes():
-		case r.LacksPriorities:
-			return 0
-		case r.ElectionTicks > 0:
+		if r := n.reportOf(m.ID); m.votes() && r.ElectionTicks > 0 {
 			shortest = min(shortest, r.ElectionTicks)
 		}
 	}

@@ -49,7 +49,6 @@ func TestOrderOfSuccession(t *testing.T) {
 		{"twice the timeout", 0, raft.PeerReport{ElectionTicks: 50}, raft.PeerReport{ElectionTicks: 50}, last},
 		{"the longer of two long timeouts", 0, raft.PeerReport{ElectionTicks: 20}, raft.PeerReport{ElectionTicks: 10}, last},
 		{"a long timeout and a higher priority", 1, raft.PeerReport{ElectionTicks: 10}, raft.PeerReport{ElectionTicks: 10}, first},
-		{"a voter of an older release", -1, raft.PeerReport{ElectionTicks: 10}, raft.PeerReport{LacksPriorities: true}, equal},
 	} {
 		t.Run(c.about, func(t *testing.T) {
 			follower := func(seed uint64) *singleNode {
@@ -145,9 +144,8 @@ func TestFailedReturnsBecomeRarer(t *testing.T) {
 
 func TestLeadershipStays(t *testing.T) {
 	for about, reports := range map[string][2]raft.PeerReport{
-		"equal priorities":            {{}, {}},
-		"shorter timeouts":            {{ElectionTicks: 10}, {ElectionTicks: 10}},
-		"a voter of an older release": {{Priority: 1}, {LacksPriorities: true}},
+		"equal priorities": {{}, {}},
+		"shorter timeouts": {{ElectionTicks: 10}, {ElectionTicks: 10}},
 	} {
 		s := rankedNode(t, 0, 0, reports[0], reports[1])
 		s.lead(3)

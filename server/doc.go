@@ -30,7 +30,6 @@
 //	rpc             gRPC over HTTP/2
 //	gateway         JSON over HTTP
 //	token           the tokens of logins
-//	optional        the driver's methods beyond api.Backend
 //	budget          response memory, with a share for each client connection
 //	password        password hashes, a few at a time
 //	waitlimit       how long a lease renewal or a login may wait

@@ -116,31 +116,20 @@ func TestLiveTokenSurvivesRestartAndJoin(t *testing.T) {
 	}
 }
 
-// An older release serves a token without updating the file, so the age of that file says nothing about the token.
 func TestTokenFileOfEarlierDay(t *testing.T) {
 	t.Parallel()
 	c := newTokenCluster(t, func(cfg *Config) { cfg.AuthTokenTTL = 3600 })
 	ok := succeeds(t)
 	name := filepath.Join(c.configs[0].DataDir, "tokens.json")
-	for _, tt := range []struct {
-		rollback bool
-		want     error
-	}{{true, nil}, {false, rpctypes.ErrGRPCInvalidAuthToken}} {
-		text := c.rootToken()
-		ok(nil, c.members[0].Stop())
-		var note map[string]json.RawMessage
-		ok(recovery.LoadNote(disk.OS{}, name, &note))
-		if tt.rollback {
-			c.start(0)
-			c.ready(0)
-			ok(nil, c.members[0].Stop())
-		}
-		note["time"] = json.RawMessage(`"2001-01-01T00:00:00Z"`)
-		ok(nil, recovery.SaveNote(disk.OS{}, name, note))
-		c.start(0)
-		c.ready(0)
-		c.wantToken(0, text, tt.want)
-	}
+	text := c.rootToken()
+	ok(nil, c.members[0].Stop())
+	var note map[string]json.RawMessage
+	ok(recovery.LoadNote(disk.OS{}, name, &note))
+	note["time"] = json.RawMessage(`"2001-01-01T00:00:00Z"`)
+	ok(nil, recovery.SaveNote(disk.OS{}, name, note))
+	c.start(0)
+	c.ready(0)
+	c.wantToken(0, text, rpctypes.ErrGRPCInvalidAuthToken)
 }
 
 func TestRestartsThatPreventCompactionAreLogged(t *testing.T) {

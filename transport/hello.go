@@ -25,13 +25,10 @@ import (
 //	│ u16    │         │                                            │
 //	80       82        82+length
 //
-// Starting at the lowest bit, the flags encode these fields of [Hello]: Snapshot, EndOnly, EndsEarly,
-// TakesAnswers, whether History is present, Duplex, Unlisted, ClaimsLocks, whether Dialed is present, ReadsUnsynced,
-// and whether Priority and ElectionMicros are present. After config come History, with a u16 length, Dialed (u64),
-// Priority (i32) and ElectionMicros (u64).
-// Release 0.1 knows only the Snapshot flag, and its Hello ends after the URLs. Unknown flags and
-// trailing bytes are reserved for later versions and are ignored, so that an old member can still
-// respond to a newer member.
+// Starting at the lowest bit, the flags are: Snapshot, EndOnly, EndsEarly, a bit that is always set, whether History is
+// present, Duplex, Unlisted, a bit that is always set, whether Dialed is present, a bit that is always set, and whether
+// Priority and ElectionMicros are present. After config come History, with a u16 length, Dialed (u64), Priority (i32)
+// and ElectionMicros (u64). Unknown flags and trailing bytes are reserved for later versions, and are ignored.
 const helloBytesMin = 82
 
 // helloProcessBytes is the combined size of the nonce and config fields.
@@ -53,6 +50,9 @@ const (
 	helloReadsUnsynced
 	helloPriority
 )
+
+// helloAlways has the capabilities of every member. This package ignores these flags, but release 0.10 reads them.
+const helloAlways = helloTakesAnswers | helloClaimsLocks | helloReadsUnsynced
 
 // AppendHello appends the encoding of h. It panics if h.URLs exceeds HelloURLsBytesMax, which the
 // caller must have checked at startup.
@@ -88,7 +88,8 @@ func AppendHello(dst []byte, h Hello) []byte {
 	return dst
 }
 
-func (h *Hello) flags() (flags uint32) {
+func (h *Hello) flags() uint32 {
+	flags := helloAlways
 	if h.Snapshot {
 		flags |= helloSnapshot
 	}
@@ -97,9 +98,6 @@ func (h *Hello) flags() (flags uint32) {
 	}
 	if h.EndsEarly {
 		flags |= helloEndsEarly
-	}
-	if h.TakesAnswers {
-		flags |= helloTakesAnswers
 	}
 	if h.History != "" {
 		flags |= helloHistory
@@ -110,14 +108,8 @@ func (h *Hello) flags() (flags uint32) {
 	if h.Unlisted {
 		flags |= helloUnlisted
 	}
-	if h.ClaimsLocks {
-		flags |= helloClaimsLocks
-	}
 	if h.Dialed != 0 {
 		flags |= helloDialed
-	}
-	if h.ReadsUnsynced {
-		flags |= helloReadsUnsynced
 	}
 	if h.ElectionMicros != 0 {
 		flags |= helloPriority
@@ -135,8 +127,7 @@ func DecodeHello(b []byte) (Hello, error) {
 	h := Hello{Version: c.u32("version")}
 	flags := c.u32("flags")
 	h.Snapshot, h.EndOnly, h.EndsEarly = flags&helloSnapshot != 0, flags&helloEndOnly != 0, flags&helloEndsEarly != 0
-	h.TakesAnswers, h.Duplex, h.Unlisted = flags&helloTakesAnswers != 0, flags&helloDuplex != 0, flags&helloUnlisted != 0
-	h.ClaimsLocks, h.ReadsUnsynced = flags&helloClaimsLocks != 0, flags&helloReadsUnsynced != 0
+	h.Duplex, h.Unlisted = flags&helloDuplex != 0, flags&helloUnlisted != 0
 	h.Cluster = c.u64("cluster")
 	h.From = raft.NodeID(c.u64("from"))
 	h.To = raft.NodeID(c.u64("to"))
@@ -145,7 +136,7 @@ func DecodeHello(b []byte) (Hello, error) {
 	h.Term = raft.Term(c.u64("term"))
 	h.Durable = c.entryID("durable")
 	h.URLs = decodeURLs(&c)
-	if len(c.rest) >= helloProcessBytes {
+	if len(c.rest) >= helloProcessBytes { // release 0.1 ends its Hello earlier, and is refused with the upgrade step
 		h.Nonce, h.Config = c.u64("nonce"), raft.Index(c.u64("config"))
 	}
 	if flags&helloHistory != 0 {
@@ -188,7 +179,7 @@ const (
 	RefusedBusy                               // a temporary refusal; the dialer may retry
 	RefusedSnapshot                           // the snapshot is not needed, or could not be stored
 	RefusedRemoved                            // the dialer was permanently removed from the cluster
-	RefusedCopy                               // another process has the dialer's member ID; sent only if Hello.Nonce is set
+	RefusedCopy                               // another process has the dialer's member ID
 	RefusedLineage                            // the dialer belongs to another cluster history; sent only if Hello.History is set
 	RefusedConflict                           // the dialer has committed different entries; sent only if Hello.History is set
 	refusalEnd

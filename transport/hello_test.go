@@ -17,7 +17,7 @@ func hello() Hello {
 }
 
 func TestHelloGolden(t *testing.T) {
-	want := "HFPEER\r\n" + "\x01\x00\x00\x00" + "\x01\x00\x00\x00"
+	want := "HFPEER\r\n" + "\x01\x00\x00\x00" + "\x89\x02\x00\x00" // release 0.10 reads the flags 0x288
 	for _, v := range []byte{0xc, 0xa, 0xb, 7, 3, 9, 8} {
 		want += string(v) + "\x00\x00\x00\x00\x00\x00\x00"
 	}
@@ -35,7 +35,7 @@ func TestHelloGolden(t *testing.T) {
 }
 
 func TestHelloRoundTrip(t *testing.T) {
-	for _, h := range []Hello{hello(), {}, {From: 1}, {EndOnly: true}, {EndsEarly: true}, {ReadsUnsynced: true}, {History: "h", Dialed: 7},
+	for _, h := range []Hello{hello(), {}, {From: 1}, {EndOnly: true}, {EndsEarly: true}, {History: "h", Dialed: 7},
 		{ElectionMicros: 1}, {History: "h", Dialed: 7, Priority: -3, ElectionMicros: 1_000_000}} {
 		if got, err := DecodeHello(AppendHello(nil, h)); err != nil || got != h {
 			t.Fatalf("%+v became %+v, %v", h, got, err)

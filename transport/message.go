@@ -35,8 +35,7 @@ import (
 //	14   Lineage        u64; sent only in a cluster that has a lineage, as is Stamp
 //	15   Stamp          u64
 //
-// The flag byte is 1 if the message is Unsynced, and otherwise 0. Releases 0.5 and older reject any other value than 0
-// (see Hello.ReadsUnsynced).
+// The flag byte is 1 if the message is Unsynced, and otherwise 0.
 //
 // A presence bit is set exactly if its field is non-zero, so the encoding is canonical. The codec
 // deliberately does not know which fields each message type uses (see the table at

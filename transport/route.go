@@ -32,11 +32,7 @@ type Route struct {
 // Any other sender is a duplicate of the member, or was moved before the configuration was updated.
 func (r *Route) Tell(addresses []string, peer *Hello, newest raft.Index, last Process) {
 	r.Told = nil
-	same := peer.Process() == last
-	if peer.Nonce == 0 { // release 0.1 sends neither a nonce nor a configuration index
-		same = peer.Incarnation == last.Incarnation && peer.Boot == last.Boot
-	}
-	if same || peer.Config > newest && !peer.Unlisted {
+	if peer.Process() == last || peer.Config > newest && !peer.Unlisted {
 		r.Told = addresses
 	}
 }

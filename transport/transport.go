@@ -112,7 +112,7 @@ type Hello struct {
 	URLs string
 	// Nonce is chosen at random at each start. Together with the disk ID (Incarnation) and the count of
 	// starts (Boot), it distinguishes the member's process from another process that runs on a copy of
-	// the member's disk. It is 0 if the sender runs release 0.1.
+	// the member's disk. It is 0 if the sender doesn't use nonces (raft.Config.Nonce).
 	Nonce uint64
 	// Config is the index of the newest configuration that the sender knows.
 	Config raft.Index
@@ -122,29 +122,19 @@ type Hello struct {
 	// EndsEarly advertises a capability: the sender of this Hello accepts EndOnly connections, and
 	// they close as soon as its process is killed.
 	EndOnly, EndsEarly bool
-	// TakesAnswers means that the sender reads responses on the connection that it dialed. If the flag is unset, as
-	// in the first release, the receiver must dial its own connection to send responses.
-	TakesAnswers bool
 	// Duplex means that the sender reads every kind of frame on this connection, whichever side has
-	// dialed, and understands KindStanding and KindTunnel. Releases up to 0.3 don't set it.
+	// dialed, and understands KindStanding and KindTunnel.
 	Duplex bool
 	// Unlisted means that the sender is not at its configured address: its own configuration lists addresses for it,
 	// but none of them is in Hello.URLs.
 	Unlisted bool
-	// ClaimsLocks means that the sender's Lock and Campaign calls rewrite a key that they share with other calls.
-	// Releases 0.4 and older don't set the flag.
-	ClaimsLocks bool
-	// ReadsUnsynced means that the sender understands raft.Message.Unsynced. Releases 0.5 and older don't set the flag.
-	ReadsUnsynced bool
 	// History summarizes the sender's log, so that the receiver can detect whether the two members'
 	// histories have diverged. It has at most HelloHistoryBytesMax bytes, and is opaque to this package.
-	// It is empty if the sender's release predates raft.Lineage.
 	History string
-	// Dialed identifies the URL that the sender has dialed. It is 0 in a response, on a relayed connection, and
-	// in releases 0.4 and older.
+	// Dialed identifies the URL that the sender has dialed. It is 0 in a response, and on a relayed connection.
 	Dialed URLDigest
 	// Priority is the sender's raft.Config.Priority, and ElectionMicros its minimum election timeout. Priority is sent
-	// only if ElectionMicros is not 0. Releases 0.7 and older send neither.
+	// only if ElectionMicros is not 0.
 	Priority       int32
 	ElectionMicros uint64
 }

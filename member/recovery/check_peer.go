@@ -53,7 +53,7 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 	return transport.Hello{
 		Cluster: m.cfg.Cluster, From: st.ID, Incarnation: st.Incarnation, Boot: m.boot, Nonce: m.nonce,
 		Term: st.Term, Durable: raft.EntryID{Index: st.Persisted}, Config: st.Config.At.Index, History: HistoryOf(st).Encode(),
-		ReadsUnsynced: true, Priority: m.cfg.LeaderPriority, ElectionMicros: uint64(m.cfg.ElectionTicks) * uint64(m.cfg.TickMicros),
+		Priority: m.cfg.LeaderPriority, ElectionMicros: uint64(m.cfg.ElectionTicks) * uint64(m.cfg.TickMicros),
 	}
 }
 
@@ -61,6 +61,9 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 // returns the reason to refuse the peer, or nil to accept it. If the returned event is not nil, the driver must
 // deliver it to the replica before any of the peer's frames, and must do so even if the peer is refused.
 func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal, replica.Event) {
+	if peer.ElectionMicros == 0 || peer.History == "" {
+		return &transport.Refusal{Code: transport.RefusedVersion, Reason: tooOld(peer.From)}, nil
+	}
 	history, err := DecodeHistory(peer.History)
 	if err != nil {
 		return &transport.Refusal{Code: transport.RefusedVersion, Reason: err.Error()}, nil
@@ -77,9 +80,16 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 		m.accepted, m.handshakeCommit = remember(m.accepted, c), max(m.handshakeCommit, report.Commit.Index)
 		report.Priority = peer.Priority
 		report.ElectionTicks = int(min(peer.ElectionMicros/uint64(m.cfg.TickMicros), math.MaxInt32))
-		report.LacksPriorities = peer.ElectionMicros == 0
 	}
 	return refusal, replica.PeerReportEvent{Report: report}
+}
+
+// tooOld is the reason to refuse a peer of release 0.7 or older, whose Hello has no election timeout. Such a peer lacks
+// rules that this member relies on: a Campaign call at release 0.4, for example, could make a second leader of its
+// election. A Hello doesn't tell releases 0.8 and 0.9 from 0.10.
+func tooOld(id raft.NodeID) string {
+	return fmt.Sprintf("member %v runs Holdfast 0.7 or older, which can't run beside 0.11 or later; "+
+		"upgrade all members to 0.10 first, or stop all members and start them with the new release", id)
 }
 
 // compareHistory compares a peer's history with this member's, and keeps the peer in m.foreignPeers if and only if
@@ -88,7 +98,7 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
 	own := HistoryOf(&self.Raft)
 	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
-	report := raft.PeerReport{ID: peer.From, ReadsLineage: history != nil, ReadsUnsynced: peer.ReadsUnsynced}
+	report := raft.PeerReport{ID: peer.From, ReadsLineage: true}
 	if c.relation != Same {
 		m.foreignPeers = remember(m.foreignPeers, c)
 		return c, report
@@ -97,7 +107,7 @@ func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *Hist
 	// The relation Same alone doesn't prove that the logs have a common past: the peer may be a removed or joining
 	// member of another history. Use the peer's commit position only if a common past is proven, or if this member is
 	// new to the cluster and its configuration lists the peer.
-	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
+	if _, listed := self.Raft.Config.Config.Find(peer.From); listed && own.newcomer() || commonPast(own, history) {
 		report.Commit, report.RevisionFloor = history.Commit, history.RevisionFloor
 		report.Resumed, m.sawCommonHistory = history.resumedSince(own), true
 		m.reverted.committed = laterEntry(m.reverted.committed, history.Commit)
@@ -118,8 +128,6 @@ func (m *Monitor) OtherCluster(self Self, peer transport.Hello) {
 func refuse(st *raft.Status, c *contact) *transport.Refusal {
 	peer := &c.hello
 	switch {
-	case c.history == nil && st.Committed.Config.Lineage != raft.Lineage{}:
-		return &transport.Refusal{Code: transport.RefusedVersion, Reason: needsUpgrade(peer.From)}
 	case c.relation == Conflict:
 		return &transport.Refusal{Code: transport.RefusedConflict, Reason: fmt.Sprintf("members %v and %v have committed different entries", st.ID, peer.From)}
 	case c.relation == Foreign:
@@ -169,7 +177,7 @@ func (m *Monitor) recheckAccepted(self *Self) (refused []raft.NodeID) {
 func (m *Monitor) Trusts(self Self, id raft.NodeID) bool {
 	row, _ := self.Raft.Config.Config.Find(id)
 	proven := func(c contact) bool {
-		return c.hello.From == id && (c.hello.Incarnation == row.Incarnation || c.history != nil && commonPast(HistoryOf(&self.Raft), c.history))
+		return c.hello.From == id && (c.hello.Incarnation == row.Incarnation || commonPast(HistoryOf(&self.Raft), c.history))
 	}
 	return slices.ContainsFunc(m.accepted, proven) && !slices.ContainsFunc(m.foreignPeers, from(id)) && m.refusals.of(id) == nil
 }

@@ -48,7 +48,6 @@ func (s *starter) delayAfterDivergence(why error) error {
 	if s.set.RejoinPauses != nil {
 		pauses = s.set.RejoinPauses
 	}
-	// Released tools match the text "differ from that of a majority", so that text must not change.
 	problem := fmt.Sprintf("this member's state was found to differ from that of a majority %d times in a row", past.Times+1)
 	if past.Times >= len(pauses) {
 		text := fmt.Sprintf("%s, so automatic rejoin has stopped: replace the machine (holdfast member replace %s). "+

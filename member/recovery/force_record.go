@@ -17,13 +17,13 @@ const forcedFile = "forced.json"
 const forceIgnored = "--force-new-cluster was already set at the previous start and has no effect; remove the flag. To force again, start the member once without it, or pass a new --force-failover-id"
 
 // forceRecord is the content of forcedFile. The record identifies the start that wrote it, because a copy of the data
-// directory has the file too, and must not mistake a request to clone for a leftover flag. Releases up to 0.4 write
-// no fields, and only check that the file exists.
+// directory has the file too, and must not mistake a request to clone for a leftover flag. A file of release 0.4 or
+// older has no fields.
 type forceRecord struct {
 	Name string   `json:"name"`
 	URLs []string `json:"peer_urls"`
 	// FailoverIDs lists the last values of --force-failover-id, oldest first. WithoutFlag is true if the previous start
-	// lacked --force-new-cluster. Releases up to 0.7 ignore both fields.
+	// lacked --force-new-cluster.
 	FailoverIDs []string `json:"failover_ids,omitempty"`
 	WithoutFlag bool     `json:"without_flag,omitempty"`
 

@@ -73,7 +73,7 @@ type Relation uint8
 
 const (
 	// Same means that the logs aren't known to differ, so the members may connect. It doesn't prove a common past:
-	// one member may be new to the cluster, or run an older release that sends no History.
+	// one member may be new to the cluster.
 	Same Relation = iota
 	// Foreign means that the members must not connect, for one of these reasons:
 	//   - The logs differ, and nothing proves a common past.
@@ -85,8 +85,8 @@ const (
 )
 
 // Relate compares the histories of two members with the same cluster ID. It is symmetric for non-nil arguments. A nil
-// peer stands for a member whose release predates history IDs (lineages). Such a member can't belong to a cluster
-// that has a history ID.
+// peer has sent no history in its roster, as etcd does. Such a peer can't belong to a cluster that has a lineage,
+// but nothing else is known about it.
 func Relate(own, peer *History) Relation {
 	switch {
 	case peer == nil && own.Established:

@@ -13,7 +13,7 @@ import (
 //
 //	member, incarnation │ lineage, flags │ commit term, index │ stamp count, disk count │
 //	index, value of each stamp │ member, incarnation of each disk │
-//	revision floor, 0 (only if Restored; release 916dbc68 omits and ignores this pair)
+//	revision floor, 0 (only if Restored)
 //
 // With flagLineageIndex, the pair (lineage index, 0) follows. With flagStanding, a Standing follows:
 //
@@ -76,7 +76,7 @@ func (h *History) Encode() string {
 		put(uint64(s.Last.Term), uint64(s.Last.Index))
 		put(uint64(s.Acknowledged.Term), uint64(s.Acknowledged.Index))
 		put(uint64(s.Term), s.Boot)
-		put(0, uint64(len(s.Voters))) // earlier releases have a field here that only its sender reads
+		put(0, uint64(len(s.Voters)))
 		for _, id := range s.Voters {
 			put(uint64(id), 0)
 		}

@@ -235,7 +235,7 @@ func (m *Monitor) Conditions(self Self) (list []reason.Condition) {
 // awaitsLostCommit reports whether this empty member has heard of a commit that its peers no longer report. Raft then
 // stays out of a bootstrap until every voter has reported (see [raft.Node.Report]).
 func (m *Monitor) awaitsLostCommit(st *raft.Status) bool {
-	reports := func(c contact) bool { return c.history != nil && c.history.Commit.Index >= m.handshakeCommit }
+	reports := func(c contact) bool { return c.history.Commit.Index >= m.handshakeCommit }
 	return st.Last == 0 && st.Leader == 0 && m.handshakeCommit > 0 && !slices.ContainsFunc(m.accepted, reports)
 }
 
@@ -261,8 +261,7 @@ func (m *Monitor) addressOwner(st *raft.Status) raft.NodeID {
 func (m *Monitor) separatedFrom(self *Self, r Relation) string {
 	ids := m.refusals.from(refusalCode(r))
 	for _, c := range m.foreignPeers {
-		// Omit a peer of this cluster that sent no history. That peer was refused because it runs an older release,
-		// not because its history differs.
+		// Omit a peer of this cluster whose history is unknown. That peer only expected another member at this address.
 		if c.relation == r && (c.history != nil || c.hello.Cluster != m.cfg.Cluster) {
 			ids = append(ids, c.hello.From)
 		}

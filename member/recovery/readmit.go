@@ -61,8 +61,6 @@ func Readmit(asked Readmission, st raft.Status, change func(replica.MemberChange
 			return ErrNotListed
 		case errors.Is(err, replica.ErrMemberRuns):
 			return fmt.Errorf("%w: the leader is still in contact with another process that has this member ID", ErrElsewhere)
-		case errors.Is(err, replica.ErrBadMemberChange):
-			return fmt.Errorf("%w (upgrade the leader)", ErrOldVersion)
 		default:
 			return err
 		}

@@ -169,7 +169,7 @@ type blocked struct{ reason.Condition }
 func (b blocked) Error() string { return b.Text }
 
 // report publishes to health probes what this member is waiting for. err is the error of the last attempt to repair
-// or rejoin, or nil. Released tools match the text "take it in again", so that text must not change.
+// or rejoin, or nil.
 func (r *rejoin) report(err error) {
 	b := blocked{reason.Condition{Code: reason.Rejoining,
 		Text: "waiting for peers to repair this member's WAL, or for a quorum to take it in again (rejoin): " + r.fault()}}

@@ -13,9 +13,7 @@ import (
 // source is a peer from which a repair may fetch data. The peer must share this disk's history, because in another
 // history the same index and term can identify a different entry.
 type source struct {
-	url string
-	// legacy is true if the peer runs an older release that sends no History. The fields below are then zero.
-	legacy bool
+	url    string
 	commit raft.EntryID
 	stamps raft.Stamps
 	// fork is the first index at which the peer's log provably differs from this member's, or 0. It is always beyond
@@ -45,12 +43,8 @@ func (r *repair) checkSource(url string, response Response) (source, error) {
 	switch {
 	case response.Err != nil && !errors.Is(response.Err, ErrHasData):
 		return peer, response.Err
-	// Reject a peer with another cluster ID or history. Cluster ID 0 is acceptable: a member of an earlier release
-	// sends it while waiting to start, and such a peer checks the cluster ID of each request itself.
-	case response.Cluster != r.disk.cluster && response.Cluster != 0, Relate(own, theirs) != Same:
+	case response.Cluster != r.disk.cluster, theirs == nil, Relate(own, theirs) != Same:
 		return peer, errOtherHistory
-	case theirs == nil:
-		return source{url: url, legacy: true}, nil
 	// If this member's configuration records disk IDs, require proof of a common past. Relate also accepts a peer
 	// that is new to its cluster, but such a peer may hold entries of any history.
 	case len(own.Bound) > 0 && !commonPast(own, theirs):
@@ -97,11 +91,9 @@ func (r *repair) conflicts(from raft.Index, id raft.EntryID) bool {
 
 // isForeignSnapshot reports whether a snapshot's metadata shows that the snapshot belongs to another cluster history.
 // Having checked the history of the peer that sent it is not enough: a peer may hold a snapshot that it never
-// installed, and a peer of an older release (peer.legacy) sends no history to check.
+// installed.
 func (r *repair) isForeignSnapshot(peer source, meta raft.SnapshotMeta) bool {
-	own, theirs := r.disk.history, HistoryOf(&raft.Status{Config: meta.Config})
-	return peer.legacy && len(own.Bound) > 0 && len(theirs.Bound) > 0 && !commonPast(own, theirs) ||
-		meta.Stamps.Differ(peer.stamps, min(meta.Last.Index, peer.commit.Index)) ||
+	return meta.Stamps.Differ(peer.stamps, min(meta.Last.Index, peer.commit.Index)) ||
 		fork.Of(r.own).BaseHasOtherLineage(meta) ||
 		r.conflicts(fork.Of(r.own).Find(meta.Stamps, meta.Last.Index), meta.Last)
 }

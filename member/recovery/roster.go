@@ -12,7 +12,7 @@ import (
 type Roster struct {
 	Cluster uint64
 	Members []ListedMember
-	History *History // nil if the sender runs an older release that sends no History
+	History *History // nil if the sender has sent none, as etcd does
 }
 
 // ListedMember is one member of a [Roster]. Its JSON encoding matches etcd's.

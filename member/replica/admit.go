@@ -83,8 +83,7 @@ func (c *Core) flushAdmission(out *Output) {
 	}
 }
 
-// noticeBoot is the boot number in a notice of lag. The notice is a forward frame without requests, which releases
-// before 0.7 ignore. Release 0.7 sends its real boot number, which is at least 1.
+// noticeBoot is the boot number in a notice of lag. The notice is a forward frame without requests.
 const noticeBoot = 0
 
 // tickAdmission ends the waits that have become too long or too large, and tells the peers if this member lags.

@@ -398,12 +398,8 @@ type (
 	PeerClosedEvent struct{ Peer raft.NodeID }
 	// PeerUnreachableEvent reports that frames to the peer were lost.
 	PeerUnreachableEvent struct{ Peer raft.NodeID }
-	// PeerConnectedEvent reports that frames can now be sent to the peer. FirstRelease means that the peer
-	// runs Holdfast's first release, which doesn't support [ReadmitMember].
-	PeerConnectedEvent struct {
-		Peer         raft.NodeID
-		FirstRelease bool
-	}
+	// PeerConnectedEvent reports that frames can now be sent to the peer.
+	PeerConnectedEvent struct{ Peer raft.NodeID }
 	// PeerReportEvent carries a peer's description of its own state, sent in the connection handshake. Raft needs
 	// these reports if Config.Lineages is set.
 	PeerReportEvent struct{ Report raft.PeerReport }

@@ -67,8 +67,7 @@ type Core struct {
 	verdict       *verdict // shared with the apply actor: whether the state differs from the majority's
 	firstWait     firstWait
 	removal       removal
-	receivedFrame bool              // a peer has sent a frame to this process
-	firstRelease  firstReleasePeers // the peers that run release 0.1
+	receivedFrame bool // a peer has sent a frame to this process
 	marks         savedMarks
 	fencing       bool // this member is exiting because its disk must not be used again (see fenceAndExit)
 }

@@ -62,7 +62,7 @@ func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 			c.admission.Received(ev.message.Entries, c.node.Commit())
 		}
 	case ev.forward != nil && len(ev.forward.items) == 0:
-		if lasting := c.admission.PeerLags(ev.from, ev.forward.boot != noticeBoot); lasting {
+		if lasting := c.admission.PeerLags(ev.from); lasting {
 			c.node.PeerLags(ev.from)
 		}
 	case ev.forward != nil:
@@ -100,7 +100,6 @@ func (c *Core) sendFrame(to raft.NodeID, frame []byte, out *Output) {
 // A new connection to the leader repeats the requests that await the leader.
 func (c *Core) peerConnected(ev PeerConnectedEvent, out *Output) {
 	c.removal.connected(ev.Peer)
-	c.firstRelease.note(ev)
 	c.node.PeerConnected(ev.Peer)
 	c.node.Announce(ev.Peer)
 	c.peerReached(ev.Peer)

@@ -25,9 +25,7 @@ const (
 	UpdateMember
 	// PromoteMember makes a learner a voter. The learner must have caught up.
 	PromoteMember
-	// ReadmitMember lets a member that has lost its durable state rejoin under its ID (readmit.go). If the
-	// leader runs Holdfast's first release, the request is not forwarded and fails with
-	// [ErrBadMemberChange].
+	// ReadmitMember lets a member that has lost its durable state rejoin under its ID (readmit.go).
 	ReadmitMember
 )
 

@@ -45,19 +45,3 @@ func (c *Core) isActive(status *raft.Status, id raft.NodeID) bool {
 	}
 	return true // the leader itself
 }
-
-// firstReleasePeers records which peers run Holdfast's first release, which doesn't support ReadmitMember. That
-// request must not be forwarded to such a peer: the peer would fail to decode it and close the connection, which also
-// loses all other requests in flight.
-type firstReleasePeers map[raft.NodeID]bool
-
-func (o *firstReleasePeers) note(ev PeerConnectedEvent) {
-	if *o == nil {
-		*o = firstReleasePeers{}
-	}
-	(*o)[ev.Peer] = ev.FirstRelease
-}
-
-func isReadmission(r *Request) bool {
-	return r.Kind == ChangeMember && len(r.Body) > 0 && MemberOp(r.Body[0]) == ReadmitMember
-}

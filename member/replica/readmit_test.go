@@ -83,21 +83,3 @@ func TestReadmitRefused(t *testing.T) {
 		}
 	}
 }
-
-// A leader of the first release isn't asked to take a member in again: it would close the
-// link, and the requests of clients on it would be lost.
-func TestReadmitNotAskedOfFirstRelease(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	leader, via := c.leader(), c.follower()
-	change := changeMember(MemberChange{Op: ReadmitMember, ID: 99, Incarnation: 77})
-	for _, first := range []bool{true, false} {
-		via.r.Core.Step(PeerConnectedEvent{Peer: leader.id, FirstRelease: first}, &Output{})
-		want := ErrMemberNotFound // the leader has looked for it
-		if first {
-			want = ErrBadMemberChange
-		}
-		if r := via.ask(change); !errors.Is(r.Err, want) {
-			t.Errorf("first release: %t, answer: %v", first, r.Err)
-		}
-	}
-}

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// ignoreFullDisk makes the member behave like release 0.7, which never reclaims space.
+// ignoreFullDisk makes the member never reclaim space.
 func (m *member) ignoreFullDisk() {
 	m.still = func(ev Event) bool { _, full := ev.(walFullEvent); return full }
 }

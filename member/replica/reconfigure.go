@@ -33,10 +33,6 @@ func (c *Core) flushReconfigure(out *Output) {
 			r.Done(Reply{Err: ErrNotLeader})
 		case c.leader == 0:
 			w.reconfigure = append(w.reconfigure, r)
-		case c.firstRelease[c.leader] && isReadmission(r):
-			failRequest(r, ErrBadMemberChange, out)
-		case c.firstRelease[c.leader] && r.duplicated:
-			// That release could apply the change twice. The earlier copy completes the request, or it times out.
 		default:
 			forward = append(forward, r)
 		}
@@ -135,7 +131,7 @@ func temporary(err error) bool {
 var memberErrors = [...]error{
 	ErrMemberExists, ErrMemberNotFound, ErrPeerURLExists, ErrNotLearner, ErrLearnerNotReady, ErrTooManyLearners,
 	ErrBadMemberChange, // also sent for any error that isn't listed
-	ErrMemberRuns,      // only in reply to ReadmitMember, which the first release never sends
+	ErrMemberRuns,      // only in reply to ReadmitMember
 }
 
 func memberReplyCode(err error) replyCode {

@@ -84,18 +84,6 @@ func TestRefusalOfResentChangeIsAmbiguous(t *testing.T) {
 	}
 }
 
-func TestChangeIsNotResentToFirstRelease(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	l, f := c.leader(), c.follower()
-	c.cutOff(f)
-	reply := f.begin(changeMember(MemberChange{Op: AddMember, ID: c.join().id, URLs: []string{"http://new"}}))
-	f.reconnect(PeerConnectedEvent{Peer: l.id, FirstRelease: true})
-	c.tick(f.config().RequestTimeoutTicks + 1)
-	if *reply == nil || (*reply).Err != ErrTimeout {
-		t.Errorf("reply %+v, want a timeout", *reply)
-	}
-}
-
 // A follower that resumes after a pause finds many reports of new connections. Each request is queued for resending
 // once, and is resent again if the connection breaks after that resend.
 func TestResendsAreBounded(t *testing.T) {

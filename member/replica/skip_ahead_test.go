@@ -52,7 +52,7 @@ func (m *meteredMember) awaitStored(f *member, ticks int) {
 	m.c.t.Fatalf("the follower stays full:%s", m.c.diskUse())
 }
 
-// noTransfers leaves a follower to its own snapshots, as a leader of release 0.8 does while its log is long enough.
+// noTransfers leaves a follower to its own snapshots.
 func (c *cluster) noTransfers() {
 	c.slow = func(m *member, o SnapshotOrder) { m.queue = append(m.queue, SnapshotSentEvent{To: o.To, Last: o.Last}) }
 }

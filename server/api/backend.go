@@ -6,21 +6,26 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/token"
 )
 
 // Backend is the services' interface to a running member. The server implements it over a Replica: type Member in
 // server/internal/driver. Tests implement it over a bare state machine. It has no grpc-go and no protobuf types, so
-// another front end can use it, too. Package server/internal/optional declares the further methods that a Backend may have.
+// another front end can use it, too.
 //
 // All methods are safe for concurrent use. Errors are those of this package, member/replica, member/state and mvcc, or
 // ctx's; ToGRPC maps them to etcd's codes and texts.
 type Backend interface {
+	Direct
+
 	// Propose replicates one request and returns its result once this member
 	// has applied it. Result.Err is the request's own error. The context
 	// carries the caller (CallerOf).
@@ -32,6 +37,8 @@ type Backend interface {
 	KeepAlive(ctx context.Context, lease int64) (ttl int64, err error)
 	// TimeToLive returns a lease's remaining and granted TTL. ttl is -1 if the lease doesn't exist.
 	TimeToLive(ctx context.Context, lease int64) (ttl, granted int64, err error)
+	// ProposeUnawaited submits a command even while the member is stranded, and doesn't report the outcome.
+	ProposeUnawaited(auth.Caller, state.Body)
 	// MoveLeader makes another voter the leader.
 	MoveLeader(ctx context.Context, to uint64) error
 
@@ -57,6 +64,13 @@ type Backend interface {
 	// after Close has returned.
 	OpenWatch(sink func([]mvcc.WatchResponse)) WatchStream
 
+	// OpenFeed returns the source for one stream of a continuous backup.
+	OpenFeed() feed.Source
+
+	// Activity returns the record of the member's clients, and KnownMembers the members that "holdfast top" asks.
+	// Neither method waits for the apply actor.
+	Activity() *activity.Registry
+	KnownMembers() []diagnosis.Member
 	// RangeTook records the outcome of a range and its duration, excluding waits.
 	RangeTook(ok bool, took time.Duration)
 
@@ -67,6 +81,15 @@ type Backend interface {
 	Status() Status
 	// Limits returns the configuration, which never changes.
 	Limits() Limits
+
+	// LeaderLost receives a value, or already holds one, after Head().HasLeader has become false.
+	LeaderLost() <-chan struct{}
+	// Stranded is closed once the member rejects requests because it can't catch up without its disk. Calls that wait
+	// for events must end then, because the member applies no further entries.
+	Stranded() <-chan struct{}
+	// Draining is closed when streams without a natural end, such as watches, must end. The member closes the channel
+	// before it stops, while it still completes other requests.
+	Draining() <-chan struct{}
 	// Stopped is closed when the member stops.
 	Stopped() <-chan struct{}
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -16,10 +17,12 @@ type fixedHead struct {
 	head Head
 }
 
-func (b fixedHead) Head() Head                                                    { return b.head }
-func (fixedHead) Submit(auth.Caller, state.Body, func(*state.Result, error)) bool { return true }
-func (fixedHead) Look(bool, func(*state.View, error)) bool                        { return true }
-func (fixedHead) Renew(int64, func(int64, error)) bool                            { return true }
+func (b fixedHead) Head() Head { return b.head }
+func (fixedHead) SubmitFrom(context.Context, auth.Caller, state.Body, func(*state.Result, error)) bool {
+	return true
+}
+func (fixedHead) LookFrom(context.Context, bool, func(*state.View, error)) bool { return true }
+func (fixedHead) Renew(int64, func(int64, error)) bool                          { return true }
 
 func TestConditionsThatLeaveTheFastPath(t *testing.T) {
 	key := []byte("k")

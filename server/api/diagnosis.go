@@ -17,7 +17,6 @@ import (
 	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 )
 
 // diagnosisService serves "holdfast top" and "holdfast du" (package diagnosis).
@@ -40,7 +39,7 @@ func diagnosisMethod[Request any](name string, serve func(*Service, context.Cont
 		defer cancel(nil)
 		go func() {
 			select {
-			case <-s.draining():
+			case <-s.backend.Draining():
 				cancel(errDraining)
 			case <-ctx.Done():
 			}
@@ -106,21 +105,12 @@ func (s *Service) checkPassword(ctx context.Context, users *auth.View, name, pas
 	return nil
 }
 
-var errNotObserved = status.Error(codes.Unimplemented, "holdfast: this backend doesn't record its clients")
-
 func (s *Service) knownMembers(_ context.Context, _ *struct{}, send func(any) error) error {
-	if backend, ok := s.backend.(optional.Observed); ok {
-		return send(backend.KnownMembers())
-	}
-	return errNotObserved
+	return send(s.backend.KnownMembers())
 }
 
 func (s *Service) top(ctx context.Context, q *diagnosis.TopRequest, send func(any) error) error {
-	backend, ok := s.backend.(optional.Observed)
-	if !ok {
-		return errNotObserved
-	}
-	top, err := backend.Activity().Top(ctx, q, func() int64 { return s.backend.Head().Revision })
+	top, err := s.backend.Activity().Top(ctx, q, func() int64 { return s.backend.Head().Revision })
 	if errors.Is(err, activity.ErrObservers) {
 		return status.Error(codes.ResourceExhausted, err.Error())
 	} else if err != nil {

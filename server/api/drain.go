@@ -8,21 +8,11 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/holdfast-db/holdfast/server/internal/condition"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 )
 
 // renewalGrace is how long a keep-alive stream is still served during a drain. Many clients open a
 // stream for a single renewal, and don't repeat it.
 const renewalGrace = 250 * time.Millisecond
-
-// draining is closed when streams without a natural end must end. A backend that drains its
-// clients closes the channel before it stops, while it still completes other requests.
-func (s *Service) draining() <-chan struct{} {
-	if b, ok := s.backend.(optional.Drainable); ok {
-		return b.Draining()
-	}
-	return s.backend.Stopped()
-}
 
 // healthServer is gRPC's health service, with watches that don't delay a drain.
 type healthServer struct {
@@ -35,7 +25,7 @@ func (h healthServer) Watch(r *healthpb.HealthCheckRequest, stream healthpb.Heal
 	defer cancel(nil)
 	go func() {
 		select {
-		case <-h.service.draining():
+		case <-h.service.backend.Draining():
 			cancel(condition.Draining.WatchErr())
 		case <-ctx.Done():
 		}

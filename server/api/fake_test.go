@@ -8,11 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/token"
 )
 
@@ -62,6 +65,27 @@ func newFake(t testing.TB) *fakeBackend {
 	}})
 	b.hub = mvcc.NewHub(b.state.Store(), mvcc.HubOptions{FragmentBytes: 4096})
 	return b
+}
+
+// The fake has no fast path, never strands, and drains when it stops.
+
+func (*fakeBackend) SubmitFrom(context.Context, auth.Caller, state.Body, func(*state.Result, error)) bool {
+	return false
+}
+func (*fakeBackend) LookFrom(context.Context, bool, func(*state.View, error)) bool { return false }
+func (*fakeBackend) Renew(int64, func(int64, error)) bool                          { return false }
+func (*fakeBackend) ProposeUnawaited(auth.Caller, state.Body)                      {}
+func (*fakeBackend) Stranded() <-chan struct{}                                     { return nil }
+func (b *fakeBackend) Draining() <-chan struct{}                                   { return b.stopped }
+func (*fakeBackend) OpenFeed() feed.Source                                         { panic("the fake has no feed") }
+func (*fakeBackend) Activity() *activity.Registry                                  { panic("the fake records no clients") }
+func (*fakeBackend) KnownMembers() []diagnosis.Member                              { return nil }
+
+// LeaderLost always holds a value, so a Guard keeps polling the field leaderless.
+func (*fakeBackend) LeaderLost() <-chan struct{} {
+	lost := make(chan struct{})
+	close(lost)
+	return lost
 }
 
 func (b *fakeBackend) Propose(ctx context.Context, body state.Body) (*state.Result, error) {

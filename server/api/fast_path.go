@@ -17,21 +17,21 @@ import (
 // member's local state and then only wait for the cluster. Such a "direct" request completes
 // through a callback, so no goroutine blocks on it:
 //
-//	Begin ─▶ Direct.Submit or Look ─▶ the cluster ─▶ ready ─▶ Outcome.Response
+//	Begin ─▶ Direct.SubmitFrom or LookFrom ─▶ the cluster ─▶ ready ─▶ Outcome.Response
 //
 // Local state may be stale, so the fast path never rejects a request because of it. If a check
 // fails, the request takes the slow path: the Service's ordinary method, which runs on its own
 // goroutine and can consult the cluster before it returns an error.
 
-// Direct is the optional, asynchronous interface of a Backend. The backend may defer submitted
+// Direct is the asynchronous part of a Backend. The backend may defer submitted
 // requests until the RPC server signals the end of a batch (rpc.Options.Begun).
 type Direct interface {
-	// Submit is the asynchronous form of Backend.Propose. If it returns false, the caller must use
+	// SubmitFrom is the asynchronous form of Backend.Propose. If it returns false, the caller must use
 	// Propose instead. Otherwise ready is called exactly once, and must not block.
-	Submit(caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool
-	// Look is the asynchronous form of Backend.View, with the same contract as Submit.
-	Look(linearizable bool, ready func(*state.View, error)) bool
-	// Renew is the asynchronous form of Backend.KeepAlive, with the same contract as Submit.
+	SubmitFrom(ctx context.Context, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool
+	// LookFrom is the asynchronous form of Backend.View, with the same contract as SubmitFrom.
+	LookFrom(ctx context.Context, linearizable bool, ready func(*state.View, error)) bool
+	// Renew is the asynchronous form of Backend.KeepAlive, with the same contract as SubmitFrom.
 	Renew(lease int64, ready func(ttl int64, err error)) bool
 }
 
@@ -68,7 +68,7 @@ func (o *Outcome) Reset() {
 // must use the slow path. Otherwise ready is called when o.Response is available; ready must not
 // block.
 func (s *Service) Begin(ctx context.Context, request any, o *Outcome, ready func()) bool {
-	if head := s.backend.Head(); s.direct == nil || head.conditions().Diverts(condition.KVRequests) || !short(request) {
+	if head := s.backend.Head(); head.conditions().Diverts(condition.KVRequests) || !short(request) {
 		return false
 	}
 	if o.onSeen == nil {
@@ -150,17 +150,11 @@ func (o *Outcome) write(cost int64, body state.Body) bool {
 			return false
 		}
 	}
-	if s.flows != nil {
-		return s.flows.SubmitFrom(o.ctx, caller, body, o.onApplied)
-	}
-	return s.direct.Submit(caller, body, o.onApplied)
+	return s.backend.SubmitFrom(o.ctx, caller, body, o.onApplied)
 }
 
 func (o *Outcome) look(linearizable bool) bool {
-	if flows := o.service.flows; flows != nil {
-		return flows.LookFrom(o.ctx, linearizable, o.onSeen)
-	}
-	return o.service.direct.Look(linearizable, o.onSeen)
+	return o.service.backend.LookFrom(o.ctx, linearizable, o.onSeen)
 }
 
 func (o *Outcome) applied(result *state.Result, err error) {

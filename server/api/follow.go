@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/feed"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 )
 
 // archiveService serves continuous backups (package feed). etcd has no such service.
@@ -31,10 +30,6 @@ const followIdleMax = time.Minute
 // follow responds to each request of a follower. The permission is checked after a response has been read from the
 // state, so the follower receives nothing that was committed after the permission was revoked.
 func (s *Service) follow(stream grpc.ServerStream) error {
-	backend, ok := s.backend.(optional.Followable)
-	if !ok {
-		return status.Error(codes.Unimplemented, "holdfast: this backend doesn't support continuous backup")
-	}
 	ctx := stream.Context()
 	var session auth.Session
 	if _, err := s.authorizer.require(ctx, func(v *auth.View, c auth.Caller) error {
@@ -43,7 +38,7 @@ func (s *Service) follow(stream grpc.ServerStream) error {
 	}); err != nil {
 		return ToGRPC(err)
 	}
-	source := backend.OpenFeed()
+	source := s.backend.OpenFeed()
 	defer source.Close()
 	for {
 		request, err := s.nextFeedRequest(ctx, stream)
@@ -81,7 +76,7 @@ func (s *Service) nextFeedRequest(ctx context.Context, stream grpc.ServerStream)
 	case err = <-received:
 	case <-ctx.Done():
 		err = streamEnd(ctx)
-	case <-s.draining():
+	case <-s.backend.Draining():
 		err = errDraining
 	case <-time.After(followIdleMax):
 		err = status.Errorf(codes.Unavailable, "holdfast: the follower sent no request for %v: open a new stream", followIdleMax)

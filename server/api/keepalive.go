@@ -34,12 +34,12 @@ func (s *Service) LeaseKeepAlive(conn KeepAliveConn) error {
 	ctx, cancel := context.WithCancel(conn.Context())
 	defer cancel()
 	q := newRenewalQueue()
-	if stream, ok := grpc.ServerTransportStreamFromContext(ctx).(directStream); ok && s.direct != nil {
+	if stream, ok := grpc.ServerTransportStreamFromContext(ctx).(directStream); ok {
 		q.answerDirectly = func() { stream.AnswerDirectly(func() { answerDirectly(stream, conn, q) }) }
 		stream.TakeDirectly(func() bool { return q.hasFew() && s.receiveKeepAlive(ctx, conn, q) == nil })
 	}
 	go func() { q.close(s.receiveKeepAlives(ctx, conn, q)) }()
-	draining, graceOver := s.draining(), (<-chan time.Time)(nil)
+	draining, graceOver := s.backend.Draining(), (<-chan time.Time)(nil)
 	for {
 		select {
 		case <-q.ready:
@@ -95,9 +95,9 @@ func (s *Service) beginRenewal(ctx context.Context, q *renewalQueue, r *renewal)
 		s.renewalsAhead.Add(-1)
 		q.end(r, ttl, err, direct)
 	}
-	if s.direct != nil && !s.backend.Auth().Enabled() {
+	if !s.backend.Auth().Enabled() {
 		markChecked(ctx)
-		if s.direct.Renew(r.response.ID, func(ttl int64, err error) { end(ttl, err, true) }) {
+		if s.backend.Renew(r.response.ID, func(ttl int64, err error) { end(ttl, err, true) }) {
 			return
 		}
 	}

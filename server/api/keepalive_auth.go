@@ -49,7 +49,7 @@ func (s *Service) authorizeKeepAlive(ctx context.Context, user *renewingUser, le
 		return nil
 	}
 	select {
-	case <-s.stranded(): // the member would never learn that the caller has lost its permission
+	case <-s.backend.Stranded(): // the member would never learn that the caller has lost its permission
 		return errDiskStalled
 	default:
 	}

@@ -50,7 +50,7 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 			resp, err = s.login(ctx, r)
 		case <-ctx.Done():
 			return nil, ToGRPC(ctx.Err())
-		case <-s.draining():
+		case <-s.backend.Draining():
 			return nil, errDraining
 		}
 	}

@@ -30,8 +30,6 @@ type contender struct {
 	order *queueOrder
 	key   []byte
 	lease int64
-	// campaigns is true for Campaign, and false for Lock.
-	campaigns bool
 	// created is the key's create revision, which is its place in the queue; 0: the call hasn't written the key.
 	created int64
 	// unclaimed is a mod revision of the key up to which no call has succeeded; 0: none is known.
@@ -46,7 +44,7 @@ func (s *Service) contend(ctx context.Context, name []byte, lease int64, value *
 	if err != nil {
 		return nil, err
 	}
-	c := &contender{queueReader: reader, order: s.queues.acquire(name), campaigns: value != nil}
+	c := &contender{queueReader: reader, order: s.queues.acquire(name)}
 	defer s.queues.release(c.order)
 	if c.lease, err = s.session(ctx, lease); err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ type queueReader struct {
 func (s *Service) readQueue(ctx context.Context, name []byte) (*queueReader, error) {
 	markChecked(ctx)
 	session, err := s.authorizer.readSession(ctx, queuePrefix(name), queueEnd(name))
-	return &queueReader{service: s, name: name, session: session, stop: s.draining(), stranded: s.stranded()}, ToGRPC(err)
+	return &queueReader{service: s, name: name, session: session, stop: s.backend.Draining(), stranded: s.backend.Stranded()}, ToGRPC(err)
 }
 
 // view returns a linearizable view. It waits through elections and overload.

@@ -6,9 +6,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
-	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 )
 
 // Other calls have graceMax election timeouts to show that they rely on an abandoned key, but only graceMin once the
@@ -40,53 +37,24 @@ func (c *contender) abandon(err error, repeatable bool) {
 		if !repeatable && c.deleteUnshared(ctx) {
 			return
 		}
-		// An older member may be upgraded during the grace period, after one of its calls has succeeded.
-		if c.ask(ctx) && c.service.peersClaimLocks() && c.awaitSilence(ctx) && c.service.peersClaimLocks() {
+		if c.ask(ctx) && c.awaitSilence(ctx) {
 			c.deleteUnclaimed(ctx)
 		}
 	}()
 }
 
 // deleteUnshared deletes the key if this call created it, and no call has written it since.
-//
-// A call at an older member shares a key without writing it. Its Lock fails if the key is gone when its turn comes,
-// so the key can be deleted until then. Its Campaign would succeed without the key.
 func (c *contender) deleteUnshared(ctx context.Context) (deleted bool) {
-	switch {
-	case c.unclaimed != c.created:
-		return false
-	case c.service.peersClaimLocks():
-		return c.deleteUnclaimed(ctx)
-	}
-	return !c.campaigns && c.deleteBeforeTurn(ctx)
+	return c.unclaimed == c.created && c.deleteUnclaimed(ctx)
 }
 
 // deleteUnawaited is deleteUnshared for a member that can still forward a command, but won't learn its outcome. The
 // ordinary clean-up must wait for the member's disk, or is refused because the member is outvoted. Such a member's
 // revisions may be wrong, so the command also compares the create revision: it deletes no key that a call has rewritten.
 func (c *contender) deleteUnawaited() {
-	if b, ok := c.service.backend.(optional.Strandable); ok && c.unclaimed == c.created && c.service.peersClaimLocks() {
+	if c.unclaimed == c.created {
 		unshared := append(created(c.key, c.created), modified(c.key, c.created)...)
-		b.ProposeUnawaited(c.root(), keyTxn(unshared, deleteOp(c.key)))
-	}
-}
-
-// deleteBeforeTurn deletes the key if it has its first version, and an older key still exists.
-func (c *contender) deleteBeforeTurn(ctx context.Context) (deleted bool) {
-	for {
-		view, err := c.view(ctx)
-		if err != nil {
-			return false
-		}
-		own, ahead := c.locate(view)
-		if ahead == nil || own.Version != 1 {
-			return false
-		}
-		older := firstKey(view, &mvcc.RangeRequest{Key: ahead})
-		condition := append(modified(c.key, c.created), created(ahead, older.CreateRevision)...)
-		if result, err := c.write(ctx, condition, deleteOp(c.key)); err != nil || result.Txn.Succeeded {
-			return err == nil
-		}
+		c.service.backend.ProposeUnawaited(c.root(), keyTxn(unshared, deleteOp(c.key)))
 	}
 }
 
@@ -135,7 +103,7 @@ func (c *contender) awaitSilence(ctx context.Context) bool {
 		}
 		urgent := ahead == nil
 		select {
-		case <-c.service.draining():
+		case <-c.service.backend.Draining():
 			urgent = true
 		default:
 		}
@@ -144,13 +112,6 @@ func (c *contender) awaitSilence(ctx context.Context) bool {
 		}
 	}
 	return false
-}
-
-// peersClaimLocks reports whether the other members follow the rules of contender. A call at a member of release
-// 0.4 or older neither responds nor claims, so its silence proves nothing.
-func (s *Service) peersClaimLocks() bool {
-	b, hasPeers := s.backend.(optional.LockPeers)
-	return !hasPeers || b.PeersClaimLocks()
 }
 
 // AwaitCleanup returns when no Lock or Campaign call has a key left to delete, or the backend has stopped. A server

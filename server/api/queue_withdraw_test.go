@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,14 +74,6 @@ func (s queueScript) otherMember() (other queueScript, drain func()) {
 func (s queueScript) raiseNoSpace() {
 	s.do(&state.AlarmRequest{Activate: true, Member: fakeMember, Kind: state.AlarmNoSpace})
 }
-
-// withOlderPeers has a peer of release 0.4 until upgraded is set.
-type withOlderPeers struct {
-	Backend
-	upgraded atomic.Bool
-}
-
-func (b *withOlderPeers) PeersClaimLocks() bool { return b.upgraded.Load() }
 
 // beforeWrites calls a function before each proposal.
 type beforeWrites struct {
@@ -165,43 +156,6 @@ var queueScripts = map[string]func(queueScript){
 		drain()
 		s.leaves("l/2", true)
 		s.leaves("l/3", false)
-	},
-	"beside older members, only an unshared key is deleted": func(s queueScript) {
-		s.svc.backend = &withOlderPeers{Backend: s.b}
-		_, cancelEarlier := s.call("", 2)
-		_, cancelLater := s.call("", 2)
-		_, cancelOnly := s.call("", 3)
-		cancelEarlier()
-		cancelLater()
-		cancelOnly()
-		s.leaves("l/2", true)
-		s.leaves("l/3", false)
-	},
-	"beside older members, a candidate's key stays": func(s queueScript) {
-		s.svc.backend = &withOlderPeers{Backend: s.b}
-		ctx, cancel := context.WithCancel(bg)
-		go s.svc.Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("l"), Lease: 2})
-		synctest.Wait()
-		cancel()
-		s.leaves("l/2", true)
-	},
-	"beside older members, a key that becomes the oldest during the clean-up stays": func(s queueScript) {
-		_, cancel := s.call("", 2)
-		unlock := func() { s.apply(&mvcc.DeleteRangeRequest{Key: []byte("l/1")}) }
-		s.svc.backend = &withOlderPeers{Backend: beforeWrites{s.b, unlock}}
-		cancel()
-		s.leaves("l/2", true)
-	},
-	"a key stays if an older member is upgraded during the grace period": func(s queueScript) {
-		backend := &withOlderPeers{Backend: s.b}
-		s.svc.backend = backend
-		_, cancelEarlier := s.call("", 2)
-		_, cancelLater := s.call("", 2)
-		cancelEarlier()
-		cancelLater()
-		s.unlock() // a call at the older member succeeds without a claim
-		backend.upgraded.Store(true)
-		s.leaves("l/2", true)
 	},
 	"waiting and clean-up outlive the token": func(s queueScript) {
 		s.authOn()

@@ -7,7 +7,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/holdfast-db/holdfast/member/state"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/server/internal/password"
 )
 
@@ -15,8 +14,6 @@ import (
 // register.go connects them to a server.
 type Service struct {
 	backend    Backend
-	direct     Direct                 // nil: the backend has no direct requests
-	flows      optional.FlowSubmitter // nil: direct requests don't name their client
 	limits     Limits
 	authorizer authorizer
 	passwords  *password.Hasher
@@ -33,9 +30,7 @@ type Service struct {
 // NewService returns a Service. It reads Backend.Limits once.
 func NewService(b Backend) *Service {
 	limits := b.Limits()
-	direct, _ := b.(Direct)
-	flows, _ := b.(optional.FlowSubmitter)
-	s := &Service{backend: b, direct: direct, flows: flows, limits: limits,
+	s := &Service{backend: b, limits: limits,
 		authorizer: authorizer{backend: b, certUsers: limits.CertUsers},
 		passwords:  password.New(password.Config{Cost: limits.BcryptCost}),
 		watchers:   newPerClientLimit(limits.WatchersMax), rejected: new(rejectedTokens), queues: new(queueOrders),

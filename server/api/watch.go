@@ -47,7 +47,7 @@ func (s *Service) Watch(conn WatchConn) error {
 	received := make(chan error, 1)
 	go func() { received <- s.receiveWatch(conn, stream, q, watchers) }()
 	sender := watchSender{service: s, conn: conn, stream: stream, watchers: watchers}
-	draining, stranded := s.draining(), s.stranded()
+	draining, stranded := s.backend.Draining(), s.backend.Stranded()
 	for {
 		select {
 		case <-q.ready:

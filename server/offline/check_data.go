@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -56,9 +55,9 @@ type DataCheck struct {
 	// OtherVoters is true if the cluster has a voter besides this member.
 	OtherVoters bool `json:"other_voters,omitempty"`
 
-	Log       LogCheck          `json:"log"`
-	Snapshots []SnapshotCheck   `json:"snapshots"`
-	Beside    []identity.Beside `json:"beside,omitempty"`
+	Log       LogCheck             `json:"log"`
+	Snapshots []SnapshotCheck      `json:"snapshots"`
+	Beside    []recovery.ExtraFile `json:"beside,omitempty"`
 
 	Verdict DataVerdict `json:"verdict"`
 	// Repairable qualifies DataNeedsCluster: copies from any peer suffice, without a quorum.
@@ -129,10 +128,10 @@ func CheckData(d DataDirs) (c DataCheck, err error) {
 		if c.FolderNotice, err = d.FolderNotice(); err != nil {
 			return err
 		}
-		c.Beside, err = identity.ListBeside(fs, d.list()...)
+		c.Beside, err = recovery.ListExtraFiles(fs, d.list()...)
 		return err
 	})
-	c.Beside = slices.DeleteFunc(c.Beside, func(b identity.Beside) bool {
+	c.Beside = slices.DeleteFunc(c.Beside, func(b recovery.ExtraFile) bool {
 		return holdsNoFile(b.Path) // deleted set-aside data leaves an empty directory
 	})
 	return c, err

@@ -39,7 +39,7 @@ func (s Startup) CheckDataDir() error {
 }
 
 // checkSecondWAL looks for a WAL in the data directory of a member with a separate WAL directory.
-// Two cases only cause a warning, because released members run that way: the original of a WAL
+// Two cases only cause a warning, because members have been run that way: the original of a WAL
 // that was copied to the WAL directory, and a WAL without a lineage.
 func (s Startup) checkSecondWAL() error {
 	dir, walDir := s.Settings.DataDir, s.Settings.WALDir

@@ -79,7 +79,4 @@ var requestMutants = []mutant{
 	{id: "105a", name: "a dialler accepts any Hello of the member that it dialled", tests: "./transport/tcp", run: "TestDiallerChecksHelloToo", edits: []edit{
 		{"transport/tcp/handshake.go", "t.checkHello(ours, peer); refusal != nil", "t.checkHello(ours, peer); false"},
 	}},
-	{id: "105b", name: "responses return on the connection of a release that doesn't read them", tests: "./transport/tcp", run: "TestAnswersToFirstRelease", edits: []edit{
-		{"transport/peering/path.go", "!c.Duplex && c.Peer.TakesAnswers", "!c.Duplex"},
-	}},
 }

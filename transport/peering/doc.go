@@ -28,10 +28,10 @@
 // to its peers. If two confirmed rivals connect to a peer, the peer keeps the first for as long as
 // that process is connected.
 //
-// # Older releases
+// # Connections that aren't duplex
 //
 // A connection is duplex, meaning that both ends send every kind of frame on it, only if both
-// Hellos have the Duplex flag. Other connections follow the rules of the releases without that
-// flag: the dialer sends requests, the acceptor only responds, and a member accepts only the
-// process that it reaches by dialing.
+// Hellos have the Duplex flag. An acceptor clears that flag if it lists only https URLs for the
+// dialer, but the connection lacks TLS ([Table.Welcome]). The dialer then sends requests, the acceptor
+// only responds, and a member accepts only the process that it reaches by dialing.
 package peering

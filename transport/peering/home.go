@@ -12,17 +12,12 @@ const ownURLsMax = 64
 // inbound reports whether the peer has reached this process by dialing a URL.
 func (c *Conn) inbound() bool { return !c.Dialed && c.direct() }
 
-// dialedAtHome reports whether a peer's dial confirms this process. Any URL will do if a dialer can't take part
-// in the stricter rule: release 0.4 doesn't name the URL, and only a duplex connection carries reports.
+// dialedAtHome reports whether a peer's dial confirms this process. Any URL will do for a connection that isn't duplex,
+// because only a duplex connection carries the reports that the stricter rule needs.
 func (t *Table) dialedAtHome() bool {
-	var dialed, home bool
-	for _, c := range t.Conns() {
-		if c.inbound() {
-			dialed = dialed || c.Peer.Duplex // releases up to 0.3 also dial URLs that only a Hello advertises
-			home = home || !c.Duplex || c.Peer.Dialed == 0 || t.home.Includes(c.Peer.Dialed)
-		}
-	}
-	return dialed && home
+	return slices.ContainsFunc(t.Conns(), func(c *Conn) bool {
+		return c.inbound() && (!c.Duplex || t.home.Includes(c.Peer.Dialed))
+	})
 }
 
 // tryOtherURL drops a dialed connection that has left its process unconfirmed, once for each further listed URL, and

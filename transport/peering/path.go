@@ -40,7 +40,7 @@ func (p *peer) carries(c *Conn) bool {
 func (t *Table) reroute(p *peer) {
 	send := p.best(p.carries)
 	reply := p.best(func(c *Conn) bool {
-		takes := p.carries(c) || p.isCurrent(c) && !c.Duplex && c.Peer.TakesAnswers
+		takes := p.carries(c) || p.isCurrent(c) && !c.Duplex
 		return takes && !c.Dialed && (c.direct() || send != nil && !send.direct())
 	})
 	if send == p.send && reply == p.reply {

@@ -11,7 +11,7 @@ import (
 )
 
 // The enumerations in sim/operator test the rules on whole clusters. These tests cover what that world
-// lacks: TLS, older releases, and single steps of the confirmation.
+// lacks: TLS, connections that aren't duplex, and single steps of the confirmation.
 
 // tableOf returns member 1's table in a cluster of three.
 func tableOf(scheme string, config Config) *Table {
@@ -59,12 +59,12 @@ func TestPlainConnectionCarriesNoRequestsForTLSPeer(t *testing.T) {
 	}
 }
 
-func TestOlderReleaseCountsOnlyAtItsAddress(t *testing.T) {
+func TestPeerWithoutDuplexCountsOnlyAtItsAddress(t *testing.T) {
 	table, peer := tableOf("http", Config{}), hello(2, "http://n2:1")
 	peer.Duplex = false
 	inbound := open(table, &Conn{Peer: peer})
-	if inbound.gate != GateClosed || table.state == Confirmed {
-		t.Fatalf("gate %v, state %v", inbound.gate, table.state)
+	if inbound.gate != GateClosed {
+		t.Fatalf("gate %v", inbound.gate)
 	}
 	dialed := open(table, &Conn{Peer: peer, Dialed: true, URL: "http://n2:1"})
 	if path, _ := table.Path(2); inbound.gate != GateOpen || path != transport.PathDirect {
@@ -158,19 +158,19 @@ func FuzzTunnel(f *testing.F) {
 func TestDialConfirmsOnlyAtHome(t *testing.T) {
 	home, listed := transport.DigestURLs("http://old:1"), transport.DigestURLs("http://n1:1")
 	for name, c := range map[string]struct {
-		dialed   transport.URLDigest
-		beside03 bool
-		want     State
+		dialed transport.URLDigest
+		oneWay bool
+		want   State
 	}{
-		"at home":            {home[0], false, Confirmed},
-		"at a new URL":       {listed[0], false, Unconfirmed},
-		"by release 0.4":     {0, false, Confirmed},
-		"beside release 0.3": {listed[0], true, Confirmed},
+		"at home":                               {home[0], false, Confirmed},
+		"at a new URL":                          {listed[0], false, Unconfirmed},
+		"at an unknown URL":                     {0, false, Unconfirmed},
+		"beside a connection that isn't duplex": {listed[0], true, Confirmed},
 	} {
 		table, peer := tableOf("http", Config{Home: transport.Home{URLs: home}}), hello(2, "")
 		peer.Dialed = c.dialed
 		open(table, &Conn{Peer: peer, Duplex: true})
-		if c.beside03 {
+		if c.oneWay {
 			open(table, &Conn{Peer: transport.Hello{From: 3}})
 		}
 		if moves := table.Home(true).Includes(listed[0]); table.state != c.want || moves != (c.want == Confirmed) {

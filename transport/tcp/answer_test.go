@@ -53,17 +53,6 @@ func TestAnswersComeBack(t *testing.T) {
 	}
 }
 
-// TestAnswersToFirstRelease: a member that doesn't read them on its connection gets them over a link.
-func TestAnswersToFirstRelease(t *testing.T) {
-	a, old := start(t, 1, loopback), start(t, 3, loopback)
-	a.peers(old)
-	a.awaitEvent("connected 3 boot 1")
-	greetAs(t, stranger(t, a), transport.Hello{Version: 1, Cluster: 0xc, From: 3, To: 1, Incarnation: 300, Boot: 1})
-	a.await("its connection", func() bool { return a.stats(3).Inbound })
-	a.AnswerNow(3, transport.AppendFrame(nil, transport.KindForwardReply, []byte("answer")))
-	old.await("the answer", func() bool { return len(old.frames[1]) == 1 })
-}
-
 // TestAnswersAfterConnectionEnded: they take the other connection.
 func TestAnswersAfterConnectionEnded(t *testing.T) {
 	a, b := start(t, 1, loopback), start(t, 2, loopback)

@@ -80,8 +80,8 @@ func (c *connection) closesWhileIdle(ctx context.Context) bool {
 }
 
 // stillHeld sends a keep-alive on the companion c, and reports whether the peer acknowledges it. The peer holds only
-// the socket, so the acknowledgement bypasses TLS. A failure is no sign of a crash: releases up to 0.4 close the
-// connection instead, and a proxy that terminates TLS doesn't pass the acknowledgement on unchanged.
+// the socket, so the acknowledgement bypasses TLS. A failure is no sign of a crash: a proxy that terminates
+// TLS doesn't pass the acknowledgement on unchanged.
 func (c *connection) stillHeld() bool {
 	conn, b := c.stream.conn, []byte{0}
 	err := conn.SetDeadline(time.Now().Add(c.t.config.ReadTimeout))

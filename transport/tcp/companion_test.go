@@ -137,7 +137,7 @@ func TestIdleCompanionNeedsOneHandshake(t *testing.T) {
 	a.awaitEvent("closed 2") // the companion still detects an exit
 }
 
-// Releases up to 0.4 close a companion that carries data.
+// A proxy may close a companion that carries data.
 func TestUnacknowledgedCompanionIsReplaced(t *testing.T) {
 	a, _, handshakes := keptAlive(t, false)
 	if exits := a.counted("closed 2"); handshakes < 11 || exits != 0 {

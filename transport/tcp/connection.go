@@ -146,8 +146,8 @@ func (c *connection) read() error {
 }
 
 // awaitGate delays reading from the connection until this member has decided whether the connected
-// process really is the peer, and not a duplicate. It is used only for peers with an older release. Such
-// a peer is not told when it has been accepted, so it would not resend frames that were dropped before
+// process really is the peer, and not a duplicate. It is used only for connections that aren't duplex. Their
+// peer is not told when it has been accepted, so it would not resend frames that were dropped before
 // then.
 func (c *connection) awaitGate() {
 	deadline := time.NewTimer(c.t.config.HandshakeTimeout)
@@ -203,15 +203,11 @@ func (c *connection) deliver(f transport.Frame) error {
 }
 
 // refuse stops delivering the peer's frames, sends the peer the reason, and closes the connection after
-// a delay that lets the peer close first. Release 0.1, recognizable by a zero Hello.Nonce, expects no
-// refusal after the handshake, and redials immediately when a connection closes. Such a peer is sent no
-// refusal; its pings are ignored until it times out.
+// a delay that lets the peer close first.
 func (c *connection) refuse(why *transport.Refusal) {
 	c.refusal.Store(why)
 	signal(c.decided)
-	if c.Peer.Nonce != 0 {
-		c.queue.putControl(refusalFrame(why))
-	}
+	c.queue.putControl(refusalFrame(why))
 	time.AfterFunc(2*c.t.config.ReadTimeout, c.stream.hangUp)
 }
 

@@ -70,8 +70,8 @@
 // sender's URLs and the index of its newest configuration. The receiver also dials those URLs if a newer
 // configuration lists them, or if the sender is the process that the receiver already accepts as that member.
 //
-// A peer of the same cluster that is not in the address book gets responses on its own connection; an older
-// release is dialed at the URLs in its Hello. Config.Vet decides whether a peer may connect, and Raft decides
+// A peer of the same cluster that is not in the address book gets responses on its own connection.
+// Config.Vet decides whether a peer may connect, and Raft decides
 // whether to accept its messages. [Transport.Review] reruns Vet on connected peers: once a removal is applied,
 // the removed member is disconnected, and learns the reason when it redials.
 //

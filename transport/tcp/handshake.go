@@ -24,7 +24,7 @@ func (t *Transport) hello(to raft.NodeID, use purpose) transport.Hello {
 	h := t.config.Self()
 	h.Version = transport.ProtocolVersion
 	h.To, h.Snapshot, h.EndOnly = to, use == forSnapshot, use == forCompanion
-	h.EndsEarly, h.TakesAnswers, h.ClaimsLocks = t.endsEarly(), true, true
+	h.EndsEarly = t.endsEarly()
 	h.URLs = strings.Join(t.config.Advertise, ",")
 	return h
 }

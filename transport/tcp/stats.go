@@ -37,8 +37,6 @@ type PeerStats struct {
 	// Config is the index of the peer's newest configuration, as of the handshake of the most recent connection that
 	// carried frames to the peer.
 	Config raft.Index
-	// ClaimsLocks is the flag of that name in the same handshake.
-	ClaimsLocks bool
 	// These counters cover the connections in both directions. The frame counts exclude pings. The byte counts
 	// include received snapshots, but not sent snapshots.
 	BytesSent, BytesReceived   uint64
@@ -137,7 +135,6 @@ func (s *linkStats) rerouted(c *connection, reached bool) {
 		s.state.ActiveSince = time.Now()
 	}
 	s.state.Incarnation, s.state.Boot, s.state.Config, s.state.URL = c.Peer.Incarnation, c.Peer.Boot, c.Peer.Config, c.URL
-	s.state.ClaimsLocks = c.Peer.ClaimsLocks
 }
 
 // broke records that a dialed connection has ended, although this member neither replaced it nor was refused.

@@ -11,8 +11,7 @@ import (
 // remedy returns what an operator can do about a member that says why it isn't ready.
 func remedy(text string) string { return advice.For(conditionOf(text).Code) }
 
-// uncodedTexts maps the texts of etcd and of released members, which carry no code. The first
-// match counts. New conditions don't belong here.
+// uncodedTexts maps the texts that carry no code: those of etcd, and the errors of RPCs. The first match counts.
 var uncodedTexts = []struct {
 	fragment string
 	code     reason.Code
@@ -20,18 +19,7 @@ var uncodedTexts = []struct {
 	{"CORRUPT", reason.AlarmCorrupt},
 	{"disk hangs", reason.DiskStalled},
 	{"disk is full", reason.DiskFull},
-	{"reads its data", reason.Starting},
 	{"doesn't vote yet", reason.Joining},
-	{"catching up", reason.CatchingUp},
-	{"the log that the leader sends", reason.CatchingUp},
-	{"differ from that of a majority", reason.StateDiverged},
-	{"take it in again", reason.Rejoining},
-	{"tls: ", reason.PeerTLS},
-	{"doesn't take part yet", reason.PeersWaiting},
-	{"none can be reached", reason.PeersUnreachable},
-	{"the leader of the cluster that this member joins", reason.AwaitingLeader},
-	{"--set-aside", reason.OtherCluster},
-	{"refuse this one", reason.Refused},
 	{"no leader", reason.NoLeader},
 }
 

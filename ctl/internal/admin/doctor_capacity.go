@@ -46,7 +46,7 @@ func (d *doctor) checkMemory() {
 	// The member can be in another control group than this command, as under systemd's MemoryMax.
 	if running := d.ownGauge(memoryLimitLine()); running > 0 && running != limit.Bytes && d.config.MemoryLimitBytes == 0 {
 		if limit.Bytes == 0 || limit.Bytes >= capacity.Memory(quota) {
-			level = levelNotice // scripts for release 0.7 and older expect exit code 0 here
+			level = levelNotice // this command's own limit is enough, so the exit code stays 0
 		}
 		limit = capacity.Limit{Bytes: running, Source: "the running member's limit"}
 		quota = cmp.Or(d.config.QuotaBytes, d.ownGauge(quotaLine()), quota)

@@ -208,7 +208,7 @@ var buildLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile
 
 // askMember reads the clock and the build from a member's metrics page, and keeps the page.
 func (d *doctor) askMember(ctx context.Context, secure *tls.Config, r *memberStatus) (build string) {
-	const unknown = "another program, or an older build"
+	const unknown = "another program, or an unknown build"
 	ctx, cancel := context.WithTimeout(ctx, d.flags.Timeout)
 	defer cancel()
 	endpoint := r.Endpoint

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // rowOfMember is a voter that answers, unless edit says otherwise.
@@ -57,10 +58,10 @@ func TestJudge(t *testing.T) {
 		{"left out of a restore", []memberStatus{rowOfMember(1, "", silent(errNotStarted)), rowOfMember(2, "b", restored), rowOfMember(3, "c")}, "new", "recover --set-aside DIR"},
 		{"left out of a restore, and running", []memberStatus{rowOfMember(1, "", silent(errOtherData)), rowOfMember(2, "b", restored), rowOfMember(3, "c")}, "waiting", "on its machine run holdfast recover --set-aside DIR"},
 		{"running beside a cluster that may be empty", []memberStatus{rowOfMember(1, "", silent(errOtherData)), rowOfMember(2, "b"), rowOfMember(3, "c")}, "waiting", "last copy"},
-		{"not serving yet", []memberStatus{rowOfMember(1, "a", silent(&conn.WaitingError{Address: "x", Reason: "waiting for the other members: none can be reached"})), rowOfMember(2, "b", silent(down))}, "waiting", "start the other members"},
+		{"not serving yet", []memberStatus{rowOfMember(1, "a", silent(&conn.WaitingError{Address: "x", Reason: "[peers-unreachable] waiting for the other members: none can be reached"})), rowOfMember(2, "b", silent(down))}, "waiting", "start the other members"},
 		{"an emptied disk", []memberStatus{rowOfMember(1, "a", silent(errWaits)), rowOfMember(2, "b"), rowOfMember(3, "c")}, "waiting", "takes seconds"},
 		{"emptied disks", []memberStatus{rowOfMember(1, "a", silent(errWaits)), rowOfMember(2, "b", silent(errWaits)), rowOfMember(3, "c")}, "waiting", "start the others"},
-		{"bad memory", []memberStatus{rowOfMember(1, "a", silent(&conn.WaitingError{Address: "a", Reason: "its state has come to differ from that of a majority"})), rowOfMember(2, "b"), rowOfMember(3, "c")}, "waiting", "member replace"},
+		{"bad memory", []memberStatus{rowOfMember(1, "a", silent(&conn.WaitingError{Address: "a", Reason: "[state-diverged] its state has come to differ from that of a majority"})), rowOfMember(2, "b"), rowOfMember(3, "c")}, "waiting", "member replace"},
 		{"a learner is no voter", []memberStatus{rowOfMember(1, "a", silent(down)), rowOfMember(2, "b", func(r *memberStatus) { r.Role = "learner" })}, "away", "without a quorum"},
 		{"alone", []memberStatus{rowOfMember(1, "a", noting("etcdserver: no leader")), rowOfMember(2, "b", silent(down)), rowOfMember(3, "c", silent(down))}, "leaderless", "1 of 3 voters respond, but a quorum needs 2"},
 		{"behind", []memberStatus{rowOfMember(1, "a", func(r *memberStatus) { r.Applied = 90_000 }), rowOfMember(2, "b")}, "behind", "catches up"},
@@ -114,14 +115,17 @@ func TestLeaderlessClusterFails(t *testing.T) {
 	}
 }
 
+var errWaits = &conn.WaitingError{Address: "a", Reason: reason.Condition{Code: reason.Rejoining, Text: "waiting to rejoin"}.String()}
+
 // TestRemedies: where no member can be reached, the reason for it decides what to do.
 func TestRemedies(t *testing.T) {
-	for why, next := range map[string]string{
-		"dial tcp 10.0.0.1:2380: connect: connection refused":                                                                                     "start the other members",
-		"tcp: https://10.0.0.1:2380: tls: failed to verify certificate: x509":                                                                     "certificates and CAs",
-		"tcp: http://10.0.0.1:2380: transport: malformed: an answer over HTTP, from a member that doesn't take part yet, or from another program": "holdfast recover --help",
+	for code, next := range map[reason.Code]string{
+		reason.PeersUnreachable: "start the other members",
+		reason.PeerTLS:          "certificates and CAs",
+		reason.PeersWaiting:     "holdfast recover --help",
 	} {
-		if got := remedy("no leader: waiting for the other members: none can be reached (1: " + why + ")"); !strings.Contains(got, next) {
+		why := reason.Condition{Code: code, Text: "no leader: waiting for the other members"}.String()
+		if got := remedy(why); !strings.Contains(got, next) {
 			t.Errorf("%s: %s", why, got)
 		}
 	}

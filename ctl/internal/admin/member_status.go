@@ -46,9 +46,9 @@ type memberStatus struct {
 	// LeaderChange and Pause are the last such events that the member knows of.
 	LeaderChange *reason.LeaderChange `json:"leader_change,omitempty"`
 	Pause        *reason.Pause        `json:"pause,omitempty"`
-	// Release is empty without a report, and for release 0.6 and older.
+	// Release is empty without a report.
 	Release string `json:"release,omitempty"`
-	// LeaderPriority is nil without a report, and for release 0.8 and older.
+	// LeaderPriority is nil without a report.
 	LeaderPriority *int `json:"leader_priority,omitempty"`
 
 	member     *pb.Member   // the listed member that advertises the endpoint, or nil
@@ -86,7 +86,6 @@ const (
 var (
 	errNotStarted = errors.New("the member has never been started in this cluster")
 	errOtherData  = errors.New("the member is running with data of another cluster, or from before a restore")
-	errWaits      = &conn.WaitingError{Address: "the member", Reason: reason.Condition{Code: reason.Rejoining, Text: "the member has lost durable state and waits to rejoin"}.String()}
 )
 
 func hexID(id uint64) string { return fmt.Sprintf("%x", id) }

@@ -39,7 +39,7 @@ func fileOf(w io.Writer) os.FileInfo {
 
 // notesOf returns all notes about a cluster.
 func notesOf(rows []memberStatus) []Finding {
-	return slices.Concat(connectionNotes(rows), settingsNotes(rows), priorityNotes(rows), linkNotes(rows))
+	return slices.Concat(connectionNotes(rows), settingsNotes(rows), linkNotes(rows))
 }
 
 func linkNotes(rows []memberStatus) []Finding {
@@ -70,7 +70,7 @@ func (d *doctor) writeNotes() {
 		}
 	}
 	d.writeNotesAbout("connections", connectionNotes(d.rows))
-	d.writeNotesAbout("settings", slices.Concat(settingsNotes(d.rows), priorityNotes(d.rows)))
+	d.writeNotesAbout("settings", settingsNotes(d.rows))
 	d.writeNotesAbout("links", linkNotes(d.rows))
 }
 

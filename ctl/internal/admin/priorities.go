@@ -19,11 +19,6 @@ func (r *memberStatus) votes() bool {
 	return !r.outsider && r.Role != "learner" && !r.member.GetIsLearner()
 }
 
-// lacksPriorities reports whether the member is known to run a release before 0.8.
-func (r *memberStatus) lacksPriorities() bool {
-	return r.reported && (r.Release == "" || strings.HasPrefix(r.Release, "0.7."))
-}
-
 // usesPriorities reports whether any member is known to have a priority other than the default.
 func usesPriorities(rows []memberStatus) bool {
 	return slices.ContainsFunc(rows, func(r memberStatus) bool { return !r.outsider && r.LeaderPriority != nil && *r.LeaderPriority != 0 })
@@ -67,28 +62,11 @@ func (r *memberStatus) hasPriority(priority int) bool {
 	return r.LeaderPriority != nil && *r.LeaderPriority == priority
 }
 
-// olderVoters names the voters that make all members ignore priorities, or returns "".
-func olderVoters(rows []memberStatus) string {
-	return labelsWhere(rows, func(r *memberStatus) bool { return r.votes() && r.lacksPriorities() })
-}
-
-// priorityNotes returns a note if priorities are set, but have no effect.
-func priorityNotes(rows []memberStatus) []Finding {
-	older := olderVoters(rows)
-	if older == "" || !usesPriorities(rows) {
-		return nil
-	}
-	return []Finding{{Headline: "leader priorities are ignored", Cause: "a voter runs a release before 0.8", Next: "upgrade " + older}}
-}
-
 // leadershipOutlook says whether the new leader will keep the leadership that it took from the former leader. The
 // result is "" if no member reports a priority.
 func leadershipOutlook(rows []memberStatus, former, leader *memberStatus) string {
 	if !slices.ContainsFunc(rows, func(r memberStatus) bool { return r.LeaderPriority != nil }) {
 		return ""
-	}
-	if older := olderVoters(rows); older != "" {
-		return "Leadership will not return: priorities are ignored until the upgrade of " + older + "."
 	}
 	if leader.LeaderPriority == nil {
 		return fmt.Sprintf("Leadership will move on if another voter has a higher --leader-priority; %s doesn't report its priority.", leader.label())

@@ -15,14 +15,14 @@ import (
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
-// rowsWith returns the members n1, n2 and so on. Each word is a priority, a release, or "down". A word that ends in L is a learner.
+// rowsWith returns the members n1, n2 and so on. Each word is a priority or "down". A word that ends in L is a learner.
 func rowsWith(words string) (rows []memberStatus) {
 	for i, word := range strings.Fields(words) {
 		r := rowOfMember(uint64(i+1), fmt.Sprint("n", i+1))
 		word, r.member.IsLearner = strings.CutSuffix(word, "L")
-		report := reason.Report{Name: r.Name, Member: r.ID, Release: word, Settings: map[string]string{electionFlag: "2000"}}
+		report := reason.Report{Name: r.Name, Member: r.ID, Settings: map[string]string{electionFlag: "2000"}}
 		if priority, err := strconv.Atoi(word); err == nil {
-			report.Release, report.LeaderPriority = "0.9.0", &priority
+			report.LeaderPriority = &priority
 		}
 		if word != "down" {
 			r.addReport(&report)
@@ -34,15 +34,10 @@ func rowsWith(words string) (rows []memberStatus) {
 }
 
 func TestPrioritiesInNotes(t *testing.T) {
-	const ignored = "\nleader priorities are ignored: a voter runs a release before 0.8\n  → upgrade n2\n"
 	for members, want := range map[string]string{
 		"0 0 0":      "",
-		"0 0.7.0":    "",
 		"9 10 -1 10": "\nleader priorities: 10 at n2, n4; 9 at n1; -1 at n3\n",
 		"1 down":     "\nleader priorities: 1 at n1; not reported by n2\n",
-		"1 0.8.0":    "\nleader priorities: 1 at n1; not reported by n2\n",
-		"1 0.7.0L":   "\nleader priorities: 1 at n1; not reported by n2\n",
-		"1 0.7.0":    "\nleader priorities: 1 at n1; not reported by n2\n" + ignored,
 	} {
 		var page, notes strings.Builder
 		err := printStatus(&page, &notes, rowsWith(members), style{priorities: true})
@@ -59,9 +54,8 @@ func TestNoteOfTransfer(t *testing.T) {
 		"5 0 0":          "will return to a healthy voter with a higher --leader-priority (5 at n1; 0 at n2), in 1m0s or later",
 		"5 0 7":          "will move on to a healthy voter with a higher --leader-priority (7 at n3; 0 at n2)",
 		"9 0 5":          "repeated moves lengthen that wait. To prevent the move, restart n2 with the highest priority.",
-		"5 0 0.7.0":      "will not return: priorities are ignored until the upgrade of n3",
 		"0 0 down":       "unless a voter that reports no --leader-priority (n3)",
-		"5 0.8.0 0":      "n2 doesn't report its priority",
+		"5 down 0":       "n2 doesn't report its priority",
 		"down down down": "instead of n1. $",
 	} {
 		got := (&transfer{from: 1, to: 2}).note(rowsWith(members)) + "$"

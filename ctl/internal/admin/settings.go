@@ -43,7 +43,7 @@ func (r *memberStatus) setting(flag string) string {
 		return ""
 	case flag == quotaFlag && value == "0":
 		return "no quota"
-	case flag == quotaFlag && value == "" && r.quota > 0: // etcd and older releases have the quota in the Status RPC
+	case flag == quotaFlag && value == "" && r.quota > 0: // etcd has the quota in the Status RPC
 		return fmt.Sprint(r.quota)
 	default:
 		return cli.Visible(value)

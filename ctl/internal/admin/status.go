@@ -23,7 +23,7 @@ import (
 
 const statusHelp = `Show the role, state and progress of the given endpoints and of every member of their
 cluster. Below the table, each problem is listed with its cause and the next step. RELEASE is
-"-" for a member that doesn't report it, such as etcd or Holdfast 0.6 and older.
+"-" for a member that doesn't report it, such as etcd.
 
 In a terminal that is narrower than the table, the rows are sorted by name, and columns are
 omitted, first those on which all members agree. --wide and a pipe get all columns.
@@ -203,7 +203,7 @@ func printStatus(w, notes io.Writer, rows []memberStatus, style style) error {
 	if events := eventsOf(rows); len(events) > 0 {
 		fmt.Fprintf(notes, "\n%s\n", strings.Join(events, "\n"))
 	}
-	for _, f := range slices.Concat(connectionNotes(rows), priorityNotes(rows)) {
+	for _, f := range connectionNotes(rows) {
 		fmt.Fprintf(notes, "\n%s: %s\n  → %s\n", f.Headline, f.Cause, f.Next)
 	}
 	var text strings.Builder

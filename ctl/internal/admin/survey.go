@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -102,9 +101,6 @@ func (s surveyor) askMembers(ctx context.Context, reference memberStatus, given 
 			r.fail(errOtherData)
 		} else {
 			r.fail(errNotStarted)
-		}
-		if r.problem != nil && len(r.conditions) == 0 && !errors.As(r.problem, &conn.AnswerError{}) && waitsForReadmission(m, s.secure) {
-			r.fail(errWaits)
 		}
 		r.Name, r.ID, r.outsider = cmp.Or(m.Name, r.Name), cmp.Or(r.ID, hexID(m.ID)), r.foreignTo(reference)
 	})

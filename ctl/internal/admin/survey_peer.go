@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -19,14 +18,6 @@ import (
 
 // peekTimeout bounds a request to a peer URL, which clients often can't reach.
 const peekTimeout = 500 * time.Millisecond
-
-// waitsForReadmission asks a released member, which sends no reason codes, at its peer URLs whether it waits to rejoin.
-func waitsForReadmission(m *pb.Member, secure *tls.Config) bool {
-	return peek(m, secure, "/version", func(answer *http.Response) bool {
-		text, _ := io.ReadAll(io.LimitReader(answer.Body, 1024))
-		return answer.StatusCode == http.StatusServiceUnavailable && strings.Contains(string(text), "takes it in again")
-	})
-}
 
 // hasOtherData asks whoever answers at a member's peer URLs of which cluster it is.
 func hasOtherData(m *pb.Member, cluster string, secure *tls.Config) bool {

@@ -97,7 +97,7 @@ var ByCode = map[reason.Code]string{
 	reason.PeerHistoryConflict: "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
 	reason.DisksReverted:       "if the disks were not reverted on purpose, keep the original volumes: they hold the lost writes, which holdfast salvage DIR FILE exports. The warning ends when this member restarts",
 	reason.ForceFlagIgnored:    "remove --force-new-cluster from the member's flags, variables and configuration file",
-	reason.NoLineage:           "start all members, and upgrade those that run an older release",
+	reason.NoLineage:           "start all members",
 	reason.SetAsideData:        "on its machine, holdfast set-aside list DIR shows the data; holdfast set-aside delete DIR deletes it once you know that the cluster lacks nothing",
 	reason.NoSecondCopy:        "the next snapshot restores the copy, after a write. If the warning stays or returns, enlarge the volume, or delete keys and compact",
 	reason.BootstrappedAlone: "to keep this member's data: holdfast member add for each other member, which must start with an empty data directory" +

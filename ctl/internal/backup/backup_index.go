@@ -31,7 +31,7 @@ type backupRecord struct {
 	Protected string `json:"protected,omitempty"`
 }
 
-// indexEntry adds the fields that are no part of the output. Release 0.9 and older drop them from the index.
+// indexEntry adds the fields that are no part of the output. An index of release 0.9 or older lacks them.
 type indexEntry struct {
 	backupRecord
 	// Position is that of the source's log just after the backup, or zero.

@@ -17,7 +17,7 @@ type logCheck func(earlier feed.Position) (diverged bool, now feed.Position)
 func noLogCheck(feed.Position) (bool, feed.Position) { return false, feed.Position{} }
 
 // logCheckAt uses the stream of a continuous backup. The leaders' stamps in its positions reveal a reverted disk even
-// after compaction has removed every trace from the keys. etcd, proxies and old releases lack the stream, so an error
+// after compaction has removed every trace from the keys. etcd and proxies lack the stream, so an error
 // only leaves the decision to the files' contents.
 func logCheckAt(ctx context.Context, f *conn.Flags, config clientv3.Config, from source) logCheck {
 	if !from.current || from.fromMemory || from.history.Lineage == "" {

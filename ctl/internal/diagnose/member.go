@@ -23,7 +23,7 @@ import (
 )
 
 // ErrUnsupported means that a server lacks the diagnosis service.
-var ErrUnsupported = errors.New("top and du are unavailable at this server, which is etcd, a proxy, or Holdfast 0.6 or older: pass the endpoints of current Holdfast members")
+var ErrUnsupported = errors.New("top and du are unavailable at this server, which is etcd or a proxy: pass the endpoints of Holdfast members")
 
 // Cluster queries members directly, and needs no quorum. Config comes from Flags.Config.
 type Cluster struct {

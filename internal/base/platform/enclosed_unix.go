@@ -21,7 +21,7 @@ const (
 	signalDelayMax  = time.Second // from a signal for this process to the end of its context
 )
 
-// underLock reports whether this process descends from the command of lock or elect, in any release.
+// underLock reports whether this process descends from the command of lock or elect.
 var underLock = sync.OnceValue(func() bool {
 	if os.Getenv("ETCD_LOCK_KEY") != "" {
 		return true

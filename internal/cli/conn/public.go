@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
-// publicTimeout bounds a request to a public route. A released member that doesn't serve yet
-// holds a request for the report instead of refusing it.
+// publicTimeout bounds a request to a public route. A server that doesn't serve yet
+// may hold a request instead of refusing it.
 const publicTimeout = 2 * time.Second
 
 // GetPublic returns the body of a route that needs no login.
@@ -20,7 +20,7 @@ func (f *Flags) GetPublic(ctx context.Context, secure *tls.Config, endpoint, pat
 	return NewProber(path, secure).get(ctx, endpoint)
 }
 
-// FetchReport returns nil if the endpoint has no report: it is down, etcd, a proxy or a released member.
+// FetchReport returns nil if the endpoint has no report: it is down, etcd or a proxy.
 func (f *Flags) FetchReport(ctx context.Context, secure *tls.Config, endpoint string) *reason.Report {
 	var report reason.Report
 	if body, err := f.GetPublic(ctx, secure, endpoint, reason.ReportPath); err != nil || json.Unmarshal(body, &report) != nil || report.Name == "" {

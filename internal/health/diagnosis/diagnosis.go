@@ -36,7 +36,7 @@ type Member struct {
 	ID         uint64   `json:"id,string"`
 	Name       string   `json:"name"`
 	ClientURLs []string `json:"client_urls"`
-	PeerURLs   []string `json:"peer_urls,omitempty"` // an older member omits them
+	PeerURLs   []string `json:"peer_urls,omitempty"`
 	Self       bool     `json:"self"`
 }
 

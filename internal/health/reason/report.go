@@ -32,23 +32,22 @@ type Report struct {
 
 	// OpenPeerURLs are the member's listen URLs that [OpenPeerURLs] selects, whether or not authentication is enabled.
 	OpenPeerURLs []string `json:"open_peer_urls,omitempty"`
-	// Certificates is empty without TLS, and in the reports of release 0.6 and older.
+	// Certificates is empty without TLS.
 	Certificates []Certificate `json:"certificates,omitempty"`
-	// LeaderChange and Pause are nil before the first such event, and in the reports of release 0.6 and older.
+	// LeaderChange and Pause are nil before the first such event.
 	LeaderChange *LeaderChange `json:"leader_change,omitempty"`
 	Pause        *Pause        `json:"pause,omitempty"`
-	// Release is a number such as 0.7.0. It is empty in the reports of release 0.6 and older.
+	// Release is a number such as 0.10.0.
 	Release string `json:"release,omitempty"`
 
-	// The reports of release 0.7 and older lack the following fields. Their content is no Condition, because those
-	// releases' doctor fails for an unknown code.
+	// The following fields hold no Condition, so they change no exit code of doctor.
 
 	Connections Connections `json:"connections,omitzero"`
 	// Settings has the values of the flags that members should agree on, by the flags' names.
 	Settings     map[string]string `json:"settings,omitempty"`
 	Measurements []Measurement     `json:"link_measurements,omitempty"`
 
-	// LeaderPriority is the member's --leader-priority. It is nil in the reports of release 0.8 and older.
+	// LeaderPriority is the member's --leader-priority.
 	LeaderPriority *int `json:"leader_priority,omitempty"`
 }
 

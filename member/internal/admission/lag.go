@@ -41,8 +41,6 @@ type laggingPeer struct {
 	id    raft.NodeID
 	since uint64 // the tick since which the peer's notices have had no gap
 	until uint64 // the tick at which the peer's last notice ends
-	// eager is set for release 0.7, which also reports the backlog behind its own clients' long commands.
-	eager bool
 }
 
 const (
@@ -104,9 +102,9 @@ func (l *lag) setPeers(config *raft.Configuration, self raft.NodeID) {
 	}
 }
 
-// PeerLags records a peer's notice (see laggingPeer for eager). It reports whether the peer has lagged for half an election
+// PeerLags records a peer's notice. It reports whether the peer has lagged for half an election
 // timeout; any busy member lags briefly.
-func (c *Controller) PeerLags(from raft.NodeID, eager bool) (lasting bool) {
+func (c *Controller) PeerLags(from raft.NodeID) (lasting bool) {
 	l := &c.lag
 	i := slices.IndexFunc(l.behind, func(p laggingPeer) bool { return p.id == from })
 	if i < 0 {
@@ -114,7 +112,6 @@ func (c *Controller) PeerLags(from raft.NodeID, eager bool) (lasting bool) {
 		l.behind = append(l.behind, laggingPeer{id: from, since: c.now})
 	}
 	l.behind[i].until = c.now + noticeTicks
-	l.behind[i].eager = eager
 	l.paused = c.mustPause()
 	return c.now-l.behind[i].since >= c.cfg.ElectionTicks/2
 }
@@ -124,7 +121,7 @@ func (c *Controller) mustPause() bool { return slices.ContainsFunc(c.lag.behind,
 
 func (c *Controller) pausesFor(p laggingPeer) bool {
 	excused, lasted := c.now < c.lag.excusedUntil, c.now-p.since
-	if p.id != c.leader || p.eager {
+	if p.id != c.leader {
 		excused = excused || c.lag.credit < idleCost
 	}
 	switch {

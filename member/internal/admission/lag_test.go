@@ -39,7 +39,6 @@ func TestWhichNoticesPause(t *testing.T) {
 	const ticks = 150
 	for name, tt := range map[string]struct {
 		fromLeader  bool
-		eager       bool
 		busyBefore  int  // the ticks for which the member has been busy
 		backlog     bool // the member's apply actor has old entries
 		longCommand bool // of another member
@@ -51,7 +50,6 @@ func TestWhichNoticesPause(t *testing.T) {
 		"a long pause ends":                            {busyBefore: 1000, backlog: true, least: 48, most: 51},
 		"a shared backlog excuses a follower":          {busyBefore: 1000, backlog: true, longCommand: true},
 		"a light load waits for the leader":            {fromLeader: true, least: ticks, most: ticks},
-		"a light load waits late for release 0.7":      {fromLeader: true, eager: true, least: 49, most: 51},
 		"an old long command excuses nobody":           {fromLeader: true, longCommand: true, least: ticks, most: ticks},
 		"a shared backlog excuses the leader at first": {fromLeader: true, backlog: true, longCommand: true, least: 49, most: 51},
 	} {
@@ -82,7 +80,7 @@ func TestWhichNoticesPause(t *testing.T) {
 		}
 		paused := 0
 		for range ticks {
-			c.PeerLags(from, tt.eager)
+			c.PeerLags(from)
 			tick()
 			if c.lag.paused {
 				paused++
@@ -121,7 +119,7 @@ func TestLastingLagIsIgnored(t *testing.T) {
 		} else {
 			c.applying = true
 		}
-		c.PeerLags(third, false)
+		c.PeerLags(third)
 		c.now++
 		c.TickLag()
 	}
@@ -147,9 +145,9 @@ func TestLongPauseForLeaderEarnsNoCredit(t *testing.T) {
 	c.applying = true
 	for tick := range 400 {
 		if tick < 300 {
-			c.PeerLags(c.leader, false)
+			c.PeerLags(c.leader)
 		}
-		c.PeerLags(third, false)
+		c.PeerLags(third)
 		c.now++
 		c.TickLag()
 	}

@@ -134,7 +134,7 @@ func (m *member) estimate(cost time.Duration) {
 // tick delivers one tick, after a notice from the lagging peer unless that is 0.
 func (m *member) tick(lagging raft.NodeID) {
 	if lagging != 0 {
-		m.PeerLags(lagging, false)
+		m.PeerLags(lagging)
 	}
 	m.SetTick(m.now + 1)
 	m.Tick(1, 0)

@@ -42,7 +42,7 @@ func senderOf(ctx context.Context) (_ Sender, _ net.Addr, found bool) {
 
 var (
 	errMethod = status.Error(codes.Unimplemented, "holdfast: the peer port doesn't serve this method: use a client URL")
-	// errUnverified is the only error that a sender of release 0.8 replaces with its own refusal.
+	// errUnverified is among the errors that a sender replaces with its own refusal.
 	errUnverified = rpctypes.ErrGRPCUserEmpty
 )
 

@@ -110,8 +110,7 @@ func optionalID(id uint64) string {
 	return settings.Hex(id)
 }
 
-// newCondition returns a list that holds one condition (a problem in the member's health report). Released tools
-// match fragments of the conditions' texts, so those fragments must not change (see internal/test/compat).
+// newCondition returns a list that holds one condition (a problem in the member's health report).
 func newCondition(code reason.Code, format string, args ...any) []reason.Condition {
 	return []reason.Condition{{Code: code, Text: fmt.Sprintf(format, args...)}}
 }

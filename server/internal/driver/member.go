@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
@@ -48,10 +47,7 @@ type Member struct {
 	leaving atomic.Bool // see MarkLeaving
 }
 
-var (
-	_ api.Backend  = (*Member)(nil)
-	_ optional.All = (*Member)(nil)
-)
+var _ api.Backend = (*Member)(nil)
 
 // New returns a Member on which Open must be called next. removed is called when this member learns that it was
 // removed from the cluster. New fails only if --auth-token is invalid.

@@ -54,9 +54,9 @@ func (h *peerHandler) OnFrame(from raft.NodeID, _ raft.Incarnation, f transport.
 // OnConnected is called when a connection with a peer is established. It makes Raft resend raft.Announce, which
 // identifies this process to the peer, in case the earlier copy was lost. Raft retransmits all other messages by
 // itself.
-func (h *peerHandler) OnConnected(id raft.NodeID, peer transport.Hello) {
+func (h *peerHandler) OnConnected(id raft.NodeID, _ transport.Hello) {
 	h.dialled(id, nil)
-	h.driver.post(replica.PeerConnectedEvent{Peer: id, FirstRelease: peer.Nonce == 0})
+	h.driver.post(replica.PeerConnectedEvent{Peer: id})
 }
 
 // OnUnreachable is called when a peer can't be reached. It tells Raft that messages to the peer were lost, so that

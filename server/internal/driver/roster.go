@@ -34,16 +34,6 @@ func (m *Member) Connected(member uint64) (time.Duration, bool) {
 	return 0, false
 }
 
-// PeersClaimLocks reports whether no peer's latest connection came from release 0.4 or older.
-func (m *Member) PeersClaimLocks() bool {
-	for _, row := range m.Links() {
-		if row.Incarnation != 0 && !row.ClaimsLocks {
-			return false
-		}
-	}
-	return true
-}
-
 // roster lists the current and the removed members of the cluster, according to the entries that this member has
 // applied. It is immutable, so any goroutine may read it.
 type roster struct {

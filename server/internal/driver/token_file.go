@@ -3,7 +3,6 @@ package driver
 import (
 	"errors"
 	"path/filepath"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -53,8 +52,6 @@ func (f *tokenFile) load(last uint64) error {
 	default:
 		if note.Incarnation != f.incarnation {
 			note.Applied = 0 // the data was replaced, so the index may belong to another log
-		} else if f.boot > note.Boot+1 && !note.Time.IsZero() {
-			note.Time = time.Now() // after a rollback, an older release may have served the tokens until now
 		}
 		f.found = true
 		f.atStart = &note.Record
@@ -63,8 +60,8 @@ func (f *tokenFile) load(last uint64) error {
 	return err
 }
 
-// markStart stores the loaded record, or a new disk's empty record, under the present boot number. Otherwise a run that
-// ends before the member serves would look like a run of an older release, and the next start would revive tokens.
+// markStart stores the loaded record, or a new disk's empty record, under the present boot number. A start that finds
+// a log without a record revives tokens, and so does release 0.10 if the record's boot number is outdated.
 func (f *tokenFile) markStart() error {
 	if f.atStart == nil {
 		return nil

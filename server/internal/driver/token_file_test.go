@@ -56,16 +56,16 @@ func TestTokenFileAtStart(t *testing.T) {
 	}
 }
 
-func TestStartWithoutServiceIsNoRollback(t *testing.T) {
+func TestStartWithoutServiceRevivesNoToken(t *testing.T) {
 	fs := disk.NewMem()
 	old := tokenNote{Record: token.Record{Time: time.Unix(1e9, 0)}, Incarnation: 1}
 	if err := recovery.SaveNote(fs, "/"+tokenFileName, old); err != nil {
 		t.Fatal(err)
 	}
-	for _, boot := range []uint64{1, 2, 3, 5} { // an older release has had boot 4
+	for _, boot := range []uint64{1, 2, 3, 5} {
 		f := newTokenFile(fs)
 		f.boot = boot
-		if live, err := replayLogin(f); err != nil || live != (boot == 5) {
+		if live, err := replayLogin(f); err != nil || live {
 			t.Errorf("boot %d: live is %t, with error %v", boot, live, err)
 		}
 		if err := f.markStart(); err != nil {

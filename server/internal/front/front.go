@@ -16,7 +16,6 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/detour"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
 	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/server/settings"
@@ -55,9 +54,10 @@ type Front struct {
 type Member interface {
 	api.Backend
 	condition.Member
-	optional.Drainable
-	// Activity returns the record of the member's clients.
-	Activity() *activity.Registry
+	// Begun starts the requests that were submitted on the fast path since the previous call.
+	Begun()
+	// OnAnswers registers a function to be called after each batch of responses.
+	OnAnswers(func())
 	// MemoryExhausted reports whether the process is near its memory limit.
 	MemoryExhausted() bool
 }

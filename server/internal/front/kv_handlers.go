@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/detour"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
@@ -21,12 +20,8 @@ import (
 // fast path bypasses the unary interceptor and records the metrics itself. With a request limit,
 // tracing or debug logging, and on a detour, requests take the ordinary path through the interceptor.
 func (f *Front) serveDirectly(s *rpc.Server, svc *api.Service) {
-	member, ok := f.member.(optional.Batcher)
-	if !ok {
-		return
-	}
-	member.OnAnswers(s.FinishReady) // also needed for lease keep-alives
-	s.Begun = member.Begun
+	f.member.OnAnswers(s.FinishReady) // also needed for lease keep-alives
+	s.Begun = f.member.Begun
 	if f.tracer != nil || f.member.Limits().RequestsMax > 0 {
 		return
 	}

@@ -98,8 +98,7 @@ func (o *observed) logFailure(end *outcome) {
 	}
 }
 
-// fields returns etcd's fields of a line, and the member's own. The content is the last field, because the support command of
-// earlier releases cuts a line there.
+// fields returns etcd's fields of a line, and the member's own. The content is the last field.
 func (o *observed) fields(end *outcome, more ...any) []any {
 	client, t, s := o.account.Identity, end.times, statsOf(o.request, end.response)
 	remote := client.Host

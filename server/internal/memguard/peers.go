@@ -11,7 +11,7 @@ import (
 // peer is the record of a connected member. The record ends with the connection, since a member that restarts may
 // have another limit.
 type peer struct {
-	capacity atomic.Int64 // Unbounded until the peer responds; members of earlier releases never do
+	capacity atomic.Int64 // Unbounded until the peer responds
 	busy     atomic.Bool  // a request is in flight
 	asked    time.Time
 	askedAt  int64 // size of the store

@@ -28,6 +28,8 @@ type Intact interface {
 	Copies(ctx context.Context, wanted wal.Wanted) ([]raft.Entry, error)
 	// NewestSnapshot opens the member's newest snapshot for sending.
 	NewestSnapshot() (*snapshot.Sender, error)
+	// Outvoted is closed once the member's state is known to differ from the majority's.
+	Outvoted() <-chan struct{}
 }
 
 // serveIntact handles requests for entriesPath and snapshotPath. It rejects requests from other clusters.
@@ -77,9 +79,6 @@ func (c *Client) Entries(ctx context.Context, peerURL string, wanted wal.Wanted)
 func (c *Client) sendWanted(ctx context.Context, limit time.Duration, peerURL, path string, wanted wal.Wanted) (*http.Response, error) {
 	body, err := json.Marshal(wanted)
 	if err != nil {
-		return nil, err
-	}
-	if err := c.knows(ctx, peerURL, path); err != nil {
 		return nil, err
 	}
 	resp, err := c.sendWithin(ctx, limit, http.MethodPost, peerURL, path, body)

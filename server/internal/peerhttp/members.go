@@ -97,7 +97,9 @@ func (c *Client) list(ctx context.Context, peerURL, query string) (r recovery.Ro
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusConflict:
-		r, _ = readRosterHeaders(resp.Header) // earlier releases don't send these headers
+		if r, err = readRosterHeaders(resp.Header); err != nil {
+			return r, err
+		}
 		return r, recovery.ErrHasData
 	case http.StatusServiceUnavailable:
 		why, _ := io.ReadAll(io.LimitReader(resp.Body, reasonMax))

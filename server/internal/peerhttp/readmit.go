@@ -37,7 +37,7 @@ var readmitStatus = []struct {
 // serveReadmit verifies the requester's address and readmits the requester as a learner.
 func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
 	var asked recovery.Readmission
-	if r.Method != http.MethodPost {
+	if r.Method != http.MethodPost { // a member of release 0.10 probes the path with a GET, and needs another status than 404
 		http.Error(w, "this member is running", http.StatusMethodNotAllowed)
 		return
 	}
@@ -88,9 +88,6 @@ func (c *Client) Readmit(ctx context.Context, peerURL string, r recovery.Readmis
 	if err != nil {
 		return err
 	}
-	if err := c.knows(ctx, peerURL, readmitPath); err != nil {
-		return err
-	}
 	status, text, err := c.do(ctx, http.MethodPost, peerURL, body)
 	if err != nil || status == http.StatusOK {
 		return err
@@ -102,20 +99,6 @@ func (c *Client) Readmit(ctx context.Context, peerURL string, r recovery.Readmis
 		}
 	}
 	return fmt.Errorf("status %d: %s", status, why)
-}
-
-// knows returns recovery.ErrOldVersion if the peer does not serve a path. It probes with a GET, because release 0.1
-// treats a POST as a broken peer connection and logs a line for each.
-func (c *Client) knows(ctx context.Context, peerURL, path string) error {
-	resp, err := c.send(ctx, http.MethodGet, peerURL, path, nil)
-	if err != nil {
-		return err
-	}
-	resp.Body.Close()
-	if resp.StatusCode == http.StatusNotFound {
-		return recovery.ErrOldVersion
-	}
-	return nil
 }
 
 // do sends a request to readmitPath and reads the response.

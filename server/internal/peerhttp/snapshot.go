@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/internal/optional"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -38,10 +37,7 @@ func serveSnapshot(w http.ResponseWriter, r *http.Request, wanted wal.Wanted, fr
 	last := file.Meta().Last
 	reads.record(r, "snapshot-index", uint64(last.Index), "bytes", file.Size())
 	w.Header().Set(snapshotHeader, fmt.Sprintf("%d %d %d %d", last.Term, last.Index, file.Size(), file.Digest()))
-	body := io.Reader(io.NewSectionReader(file, 0, file.Size()))
-	if member, running := from.(optional.Outvotable); running {
-		body = trustedReader{body, member.Outvoted()}
-	}
+	body := trustedReader{io.NewSectionReader(file, 0, file.Size()), from.Outvoted()}
 	_, _ = io.Copy(w, body) // after an error, the receiver detects the truncated body
 }
 

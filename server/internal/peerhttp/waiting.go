@@ -32,7 +32,7 @@ func (h *Waiting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodGet && r.URL.Path == readmitPath:
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(h.Member.Readmission) // fails only if the peer has disconnected
-	default: // tools match "takes it in again"
+	default:
 		http.Error(w, "this member waits until the cluster takes it in again", http.StatusServiceUnavailable)
 	}
 }
@@ -46,6 +46,9 @@ func (h *Waiting) Copies(_ context.Context, wanted wal.Wanted) ([]raft.Entry, er
 	}
 	return h.Member.Intact.Copies(wanted)
 }
+
+// Outvoted implements Intact. A waiting member compares no states.
+func (*Waiting) Outvoted() <-chan struct{} { return nil }
 
 // NewestSnapshot implements Intact.
 func (h *Waiting) NewestSnapshot() (*snapshot.Sender, error) {

@@ -11,11 +11,11 @@ import (
 //	23 random letters │ 8 letters: the date │ ".." │ the login's log index, in decimal
 //
 // The first dot ends the prefix, and package state adds the second. etcd refuses a token with two dots at once. With one
-// dot, as in releases up to 0.9, etcd holds each request until its own log reaches the index, so a client hangs after a
-// return to etcd. Those releases accept a token with two dots, but read its index as 0.
+// dot, etcd holds each request until its own log reaches the index, so a client hangs after a
+// return to etcd.
 //
 // The date is the issuing member's system time, in milliseconds since 1970 and in base 52. The log has no other time.
-// Releases up to 0.7 issue tokens without a date, and treat a date as more random letters.
+// The stored data of release 0.7 or older has tokens without a date.
 const (
 	dateLen  = 8
 	dateBase = int64(len(letters))

@@ -37,10 +37,9 @@ type modelMember struct {
 	inFlight  []*pb.WatchResponse
 }
 
-// Kinds of member. The last two ignore a progress request while a watch starts at a future revision.
+// Kinds of member. etcd ignores a progress request while a watch starts at a future revision.
 const (
 	currentMember = iota
-	oldMember     // release 0.9, whose refusals overtake all other responses
 	etcdMember    // responses to create requests overtake events and progress
 	memberKinds
 )
@@ -69,9 +68,6 @@ func (m *modelMember) create(c *pb.WatchCreateRequest) {
 		r.WatchId, r.Canceled = noWatch, true
 	} else {
 		m.watches[c.WatchId] = &modelWatch{key: string(c.Key), start: c.StartRevision, next: cmp.Or(c.StartRevision, m.revision()+1)}
-	}
-	if r.Canceled && m.kind == oldMember {
-		at = 0
 	}
 	for m.kind == etcdMember && at > 0 && !m.inFlight[at-1].Created {
 		at--

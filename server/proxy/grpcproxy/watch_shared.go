@@ -102,7 +102,7 @@ func (s *sharedWatch) replaceFuture() {
 // events delivers events to all clients. A response always contains complete revisions.
 func (s *sharedWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) {
 	s.header, s.future = header, false
-	// Don't advance to the header's revision: etcd and earlier releases may still send events up to it.
+	// Don't advance to the header's revision: etcd may still send events up to it.
 	next := events[len(events)-1].Kv.ModRevision + 1
 	s.absorb(next)
 	n := s.upstream.hub.namespace

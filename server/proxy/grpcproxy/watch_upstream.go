@@ -29,8 +29,6 @@ type watchUpstream struct {
 	bySpan  map[span][]*sharedWatch
 	// creating lists the shared watches whose create requests on this stream have no known response, in request order.
 	creating []*sharedWatch
-	// refusals are responses to some of those requests, in order of arrival; see responded.
-	refusals []*pb.WatchResponse
 	// requests counts the progress requests on this stream. The first settled of them can have no further response.
 	requests, settled int64
 	// progressDue is true if a progress request is to be repeated once creating is empty.
@@ -135,7 +133,7 @@ func (u *watchUpstream) forget(shared *sharedWatch) {
 
 // resume returns the requests that recreate all shared watches on a new stream, each at its next revision.
 func (u *watchUpstream) resume() (requests []*pb.WatchRequest) {
-	u.creating, u.refusals = nil, nil
+	u.creating = nil
 	u.requests, u.settled = 0, 0
 	for _, shared := range u.watches {
 		shared.live = false
@@ -176,48 +174,30 @@ func (u *watchUpstream) handle(resp *pb.WatchResponse) {
 	}
 }
 
-// responded handles the response to a create request. A confirmation names its watch, but a refusal doesn't, and members
-// up to release 0.9 let a refusal overtake confirmations. A refusal is therefore assigned only once no other watch can
-// be meant: when a later request is confirmed, or when there are as many refusals as requests. The caller holds mu.
+// responded handles the response to a create request. A confirmation names its watch. A refusal doesn't, and so belongs
+// to the oldest request, because members respond in order. The caller holds mu.
 func (u *watchUpstream) responded(resp *pb.WatchResponse) {
-	if resp.Canceled {
-		u.refusals = append(u.refusals, resp)
-	} else if i := slices.IndexFunc(u.creating, func(s *sharedWatch) bool { return s.id == resp.WatchId }); i >= 0 {
-		u.confirm(i, resp.Header)
+	i := slices.IndexFunc(u.creating, func(s *sharedWatch) bool { return resp.Canceled || s.id == resp.WatchId })
+	if i < 0 {
+		return
 	}
-	if len(u.refusals) >= len(u.creating) {
-		u.refuseFirst(len(u.creating))
-		u.refusals = nil
+	shared := u.creating[i]
+	copy(u.creating[1:], u.creating[:i]) // slices.Delete would move all later requests
+	u.creating = u.creating[1:]
+	if !resp.Canceled {
+		u.settled = max(u.settled, shared.after-overtakenMax)
+	}
+	switch {
+	case u.watches[shared.id] != shared: // all its clients have detached, and a cancel request has been sent
+	case resp.Canceled:
+		u.end(shared, resp)
+	default:
+		shared.created(resp.Header)
 	}
 	if u.progressDue && len(u.creating) == 0 {
 		u.progressDue = false
 		u.sendProgressRequest()
 	}
-}
-
-// confirm handles the confirmation of creating[i]. The caller holds mu.
-func (u *watchUpstream) confirm(i int, header *pb.ResponseHeader) {
-	shared := u.creating[i]
-	u.settled = max(u.settled, shared.after-overtakenMax)
-	u.refuseFirst(min(i, len(u.refusals)))
-	if u.creating[0] == shared {
-		u.creating = u.creating[1:]
-	} else { // the refusals of earlier requests are still to come
-		u.creating = slices.DeleteFunc(u.creating, func(s *sharedWatch) bool { return s == shared })
-	}
-	if u.watches[shared.id] == shared { // otherwise all its clients have detached, and a cancel request has been sent
-		shared.created(header)
-	}
-}
-
-// refuseFirst assigns the first n refusals to the first n requests. The caller holds mu.
-func (u *watchUpstream) refuseFirst(n int) {
-	for i, shared := range u.creating[:n] {
-		if u.watches[shared.id] == shared {
-			u.end(shared, u.refusals[i])
-		}
-	}
-	u.creating, u.refusals = u.creating[n:], u.refusals[n:]
 }
 
 func (u *watchUpstream) deliver(resp *pb.WatchResponse) {
