@@ -61,7 +61,7 @@ func procedure(t *testing.T, name string) (steps [][]step) {
 }
 
 func TestEveryProcedureIsRun(t *testing.T) {
-	run := []string{startCluster, resetMember, useJWTs, addTLS}
+	run := []string{startCluster, resetMember, useJWTs, addTLS, upgradeStopped}
 	for _, st := range securedStages {
 		run = append(run, st.section)
 	}
