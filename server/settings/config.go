@@ -242,7 +242,7 @@ type Config struct {
 	TestDisk string
 
 	// Seams are for Holdfast's own tests. Other programs leave them zero.
-	Seams Seams
+	Seams Seams `json:"-"`
 }
 
 // Defaults of etcd.
