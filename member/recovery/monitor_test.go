@@ -78,11 +78,11 @@ func TestDamageHidesNoConflictFromRejoin(t *testing.T) {
 	}
 }
 
-// Peers of an earlier release can't prove a common past, and may be an empty twin.
+// Peers that prove no common past may be an empty twin.
 func TestRefusalWithoutProofReplacesNoData(t *testing.T) {
 	m, self := running(t, boundLog(7, raft.Lineage{}))
 	for _, peer := range []raft.NodeID{2, 3} {
-		m.CheckPeer(self, transport.Hello{From: peer, Incarnation: 99})
+		m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: peer, Incarnation: 99, History: (&History{Disk: Disk{peer, 99}}).Encode()})
 		m.Dialled(self, peer, &transport.Refusal{Code: transport.RefusedIncarnation})
 	}
 	m.Tick(self)
@@ -107,7 +107,7 @@ func TestOnePeerProvesThatTheDiskWasReplaced(t *testing.T) {
 		"member with a leader":          {func(s *Self, _ *transport.Hello, _ *History) { s.Raft.Leader = 2 }, false},
 	} {
 		m, self := running(t, foundedLog(7))
-		hello, history := transport.Hello{From: 9, Incarnation: 9, Config: 15}, HistoryOf(&self.Raft)
+		hello, history := transport.Hello{ElectionMicros: 1e6, From: 9, Incarnation: 9, Config: 15}, HistoryOf(&self.Raft)
 		history.Disk, history.Commit.Index, history.Bound[0].Incarnation = Disk{9, 9}, 20, 99
 		tt.edit(&self, &hello, history)
 		hello.History = history.Encode()
@@ -197,7 +197,7 @@ func TestStateHashesNeedProofOfOneHistory(t *testing.T) {
 		"an unknown disk of the lineage": {History{Disk: Disk{2, 999}, Lineage: 7}, true},
 	} {
 		m, _ := running(t, foundedLog(7))
-		refusal, _ := m.CheckPeer(self, transport.Hello{From: 2, Incarnation: c.history.Disk.Incarnation, History: c.history.Encode()})
+		refusal, _ := m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, Incarnation: c.history.Disk.Incarnation, History: c.history.Encode()})
 		if refusal != nil || m.Trusts(self, 2) != c.trusted {
 			t.Errorf("%s: refusal %v, want trusted = %t", name, refusal, c.trusted)
 		}
@@ -208,11 +208,11 @@ func TestEmptyMemberExplainsWaitForLostCommit(t *testing.T) {
 	m, self := running(t, foundedLog(7))
 	self.Raft = raft.Status{ID: 1, Incarnation: 1}
 	self.Raft.Config.Config.Members = []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
-	m.CheckPeer(self, transport.Hello{From: 2, History: member(2).Encode()})
+	m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, History: member(2).Encode()})
 	if list := m.Conditions(self); len(list) > 0 {
 		t.Errorf("while the peer has its data: %v", list)
 	}
-	m.CheckPeer(self, transport.Hello{From: 2, History: (&History{Disk: Disk{2, 999}}).Encode()})
+	m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, History: (&History{Disk: Disk{2, 999}}).Encode()})
 	if list := m.Conditions(self); len(list) != 1 || !strings.Contains(list[0].Text, "restart this member") {
 		t.Errorf("after the peer was wiped: %v", list)
 	}
@@ -223,7 +223,7 @@ func TestEmptyMemberExplainsRefusalOfSecondDisk(t *testing.T) {
 	self.Raft = raft.Status{ID: 1, Incarnation: 1}
 	self.Raft.Config.Config.Members = []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
 	for _, disk := range []raft.Incarnation{102, 102, 202, 202} {
-		m.CheckPeer(self, transport.Hello{From: 2, Incarnation: disk, History: (&History{Disk: Disk{2, disk}}).Encode()})
+		m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, Incarnation: disk, History: (&History{Disk: Disk{2, disk}}).Encode()})
 		list := m.Conditions(self)
 		if advised := len(list) == 1 && strings.Contains(list[0].Text, "restart this member"); advised != (disk == 202) {
 			t.Errorf("after a handshake of disk %d: %v", disk, list)

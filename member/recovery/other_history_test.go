@@ -98,8 +98,8 @@ func (m storedMember) withReceivedSnapshot(log testLog) storedMember {
 	return m
 }
 
-func (m storedMember) afterUpgrade() storedMember {
-	m.upgraded = true
+func (m storedMember) withoutHistory() storedMember {
+	m.anonymous = true
 	return m
 }
 
@@ -120,19 +120,24 @@ func TestRepairTakesNothingFromAnotherHistory(t *testing.T) {
 		own, peer storedMember
 	}{
 		{
-			"a released twin sends no history",
+			"a twin sends no history",
+			committed(old.puts("ours", 20)).withBadEntry(15),
+			committed(oldTwin.puts("theirs", 20)).withoutHistory(),
+		},
+		{
+			"a twin has no lineage",
 			committed(founded.puts("ours", 20)).withBadEntry(15),
 			committed(oldTwin.puts("theirs", 20)),
 		},
 		{
 			"a twin's new member belongs to no cluster yet",
 			committed(old.puts("ours", 20)).withBadEntry(15),
-			committed(unboundLog(0xb, 2).puts("theirs", 20)).afterUpgrade(),
+			committed(unboundLog(0xb, 2).puts("theirs", 20)),
 		},
 		{
 			"the same member has never started in either twin",
 			committed(unboundLog(0xa, 3).puts("ours", 20)).withBadEntry(15),
-			committed(unboundLog(0xb, 3).puts("theirs", 20)).afterUpgrade(),
+			committed(unboundLog(0xb, 3).puts("theirs", 20)),
 		},
 		{
 			"copies of the same disks began two lineages",
@@ -197,7 +202,7 @@ func TestRepairTakesNothingFromAnotherHistory(t *testing.T) {
 	}
 }
 
-// Without lineages, only the cluster ID tells a released peer of another cluster apart.
+// Without lineages, only the cluster ID tells a peer of another cluster apart.
 func TestRepairTakesNothingFromAnotherCluster(t *testing.T) {
 	host := newRepairHost(t, []storedMember{committed(boundLog(0xb, raft.Lineage{}).puts("theirs", 20))})
 	host.peers["http://n2"].cluster++
@@ -233,12 +238,12 @@ func TestRejoinAbandonsNoOtherHistory(t *testing.T) {
 		{
 			"the peer has committed a later term at an earlier index",
 			committed(old.puts("ours", 30)).withBadSnapshot(20),
-			committed(old.term(2, 0, 21).puts("theirs", 25)).compactedTo(25).afterUpgrade(),
+			committed(old.term(2, 0, 21).puts("theirs", 25)).compactedTo(25),
 		},
 		{
 			"the peer has committed an earlier term at a later index",
 			committed(old.term(2, 0, 21).puts("ours", 25)).withBadSnapshot(20),
-			committed(old.puts("theirs", 30)).compactedTo(30).afterUpgrade(),
+			committed(old.puts("theirs", 30)).compactedTo(30),
 		},
 		{
 			"the peer is still joining a twin",

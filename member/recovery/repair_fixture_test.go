@@ -81,8 +81,8 @@ type storedMember struct {
 	badSnapshots, badEntries []raft.Index
 	// received, if set, is another log. The member has received a snapshot of that log, but has not installed it.
 	received testLog
-	// upgraded makes a peer send its history although the log has no lineage.
-	upgraded bool
+	// anonymous makes a peer send no history.
+	anonymous bool
 }
 
 // unboundDisk is the ID of a disk that its member's configuration doesn't record.
@@ -185,7 +185,7 @@ func newRepairHost(t *testing.T, peers []storedMember) *repairHost {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if log.history.Lineage == 0 && !m.upgraded { // a released peer
+		if m.anonymous {
 			log.history = nil
 		}
 		h.peers[fmt.Sprint("http://n", id)] = log

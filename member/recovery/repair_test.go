@@ -42,7 +42,7 @@ func repairCases() []repairCase {
 	old, twin := boundLog(0xa, raft.Lineage{}), boundLog(0xb, raft.Lineage{})
 	upgraded := storedMember{log: old[:6], start: 4, hard: raft.HardState{Term: 1, Commit: 6}}
 	return []repairCase{
-		{"a released peer", upgraded, peer(old, 8, 8), 8, raft.HardState{Term: 1, Commit: 8}},
+		{"data without a lineage", upgraded, peer(old, 8, 8), 8, raft.HardState{Term: 1, Commit: 8}},
 		{"a snapshot with the damaged file's name", noSnapshot, peer(trunk, 20, 20), 30, voted},
 		{"a snapshot inside the WAL", noSnapshot, peer(trunk, 27, 27), 30, raft.HardState{Term: 2, Vote: 2, Commit: 27}},
 		{"a snapshot beyond the WAL", noSnapshot, peer(trunk, 35, 35), 35, raft.HardState{Term: 2, Vote: 2, Commit: 35}},
@@ -65,8 +65,8 @@ func repairCases() []repairCase {
 		{name: "the peer's other entry is uncommitted", own: badEntry(29), peers: with(peer(trunk[:26].term(3, 0xa3, 40), 0), func(m *storedMember) { m.hard.Commit = 26 })},
 		{name: "a gap that no peer has", own: noSnapshot, peers: with(peer(trunk, 5, 5), func(m *storedMember) { m.badEntries = []raft.Index{14} })},
 		{name: "a snapshot of another lineage", own: noSnapshot, peers: peer(foundedLog(0xb).term(2, 0xb2, 40), 20, 20)},
-		{name: "a released twin's snapshot", own: upgraded, peers: peer(twin, 8, 8)},
-		{name: "a released twin's entries", own: upgraded, peers: peer(twin, 0)},
+		{name: "a twin's snapshot without a lineage", own: upgraded, peers: peer(twin, 8, 8)},
+		{name: "a twin's entries without a lineage", own: upgraded, peers: peer(twin, 0)},
 		{name: "a committed conflict after the damage", own: badEntry(15), peers: peer(trunk[:20].term(3, 0xa3, 40), 35, 35)},
 		{name: "a committed conflict at the damage", own: badEntry(21), peers: peer(trunk[:20].term(3, 0xa3, 40), 35, 35)},
 		{name: "a term with two leaders", own: storedMember{log: trunk[:30], badEntries: []raft.Index{15}, hard: raft.HardState{Term: 2, Commit: 10}},

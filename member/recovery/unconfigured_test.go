@@ -21,17 +21,17 @@ func TestQuorumDecidesOnDiskOfUnconfiguredMember(t *testing.T) {
 		never, rejoins bool
 		exit           error
 	}{
-		"another disk":                    {roster: roster(cluster, other), rejoins: true},
-		"another disk, --rejoin=never":    {roster: roster(cluster, other), never: true, exit: ErrRefused},
-		"the peer lags":                   {roster: roster(cluster, own)},
-		"the peer lags, --rejoin=never":   {roster: roster(cluster, own), never: true},
-		"another cluster":                 {roster: roster(cluster+1, other)},
-		"a release that sends no history": {roster: Roster{Cluster: cluster}},
+		"another disk":                  {roster: roster(cluster, other), rejoins: true},
+		"another disk, --rejoin=never":  {roster: roster(cluster, other), never: true, exit: ErrRefused},
+		"the peer lags":                 {roster: roster(cluster, own)},
+		"the peer lags, --rejoin=never": {roster: roster(cluster, own), never: true},
+		"another cluster":               {roster: roster(cluster+1, other)},
+		"a roster without a history":    {roster: Roster{Cluster: cluster}},
 	} {
 		m := Monitor{set: Settings{NeverRejoin: tt.never}, cfg: replica.Config{Cluster: cluster}}
 		self := Self{Raft: raft.Status{ID: 1, Incarnation: own}, Removed: func(raft.NodeID) bool { return false }}
 		m.cfg.TickMicros = 1000
-		m.CheckPeer(self, transport.Hello{From: 2, Incarnation: 9, URLs: "http://n2", History: roster(cluster, other).History.Encode()})
+		m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, Incarnation: 9, URLs: "http://n2", History: roster(cluster, other).History.Encode()})
 		m.Tick(self)
 		self.Now += refusalTimeoutLong
 		if a := m.Tick(self); !slices.Equal(a.Ask, []string{"http://n2"}) || len(a.Events) > 0 || a.Exit != nil {
