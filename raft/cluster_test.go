@@ -258,6 +258,9 @@ func (c *cluster) persist(m *member) {
 
 // stall tells the member that its write is overdue, until the next write completes.
 func (c *cluster) stall(m *member) {
+	for _, peer := range c.members {
+		m.node.Report(raft.PeerReport{ID: peer.id})
+	}
 	m.node.SetStalled(true)
 }
 

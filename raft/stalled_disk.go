@@ -23,8 +23,9 @@ type stall struct {
 // entryOverheadBytes estimates the memory that a received entry needs beyond its payload.
 const entryOverheadBytes = 192
 
-// SetStalled sets whether the write in flight is overdue. While it is, this member sends unsynced responses to the leader,
-// and so keeps receiving committed entries and read indexes.
+// SetStalled sets whether the write in flight is overdue. While it is, this member sends unsynced responses to a leader
+// that has reported ([Node.Report]), and so keeps receiving committed entries and read indexes. The driver's transport
+// must then preserve Message.Unsynced.
 func (n *Node) SetStalled(stalled bool) {
 	if stalled != n.stall.active {
 		n.stall = stall{active: stalled}
@@ -33,7 +34,7 @@ func (n *Node) SetStalled(stalled bool) {
 
 // NeedsDisk reports whether this member is stalled ([Node.SetStalled]) and lags behind the cluster. The result can be
 // true briefly, for example while a new leader probes this member's log. If it stays true, the member can't catch up
-// without its disk: it has reached its memory bound, needs older entries or a snapshot, or has entered a term that it can't announce.
+// without its disk: it has reached its memory bound, needs older entries or a snapshot, or must first persist a term.
 func (n *Node) NeedsDisk() bool {
 	a := &n.applier
 	return n.stall.active && (a.pendingLoad != LoadRequest{} || a.restore != nil || n.role != Leader && (n.stall.behind || n.backlogFull()))
@@ -55,18 +56,23 @@ func (n *Node) screenStall(m *Message) bool {
 	case !n.stall.active || m.Type != Heartbeat:
 	case m.Term >= n.term:
 		end := n.log.end()
-		n.stall.behind = end.Term < m.Term || end.Index < m.Match
+		n.stall.behind = end.Term < m.Term || end.Index < m.Match || !n.voteDurable() && !n.hasReported(m.From)
 	case n.leader == 0:
 		n.stall.behind = true // this member has entered a later term, which it can't announce
 	}
 	return true
 }
 
+func (n *Node) hasReported(id NodeID) bool {
+	_, ok := n.peerReports.find(id)
+	return ok
+}
+
 // sendUnsynced is called with a message that must wait for the disk. If this member is stalled, sendUnsynced sends the
 // leader an unsynced copy of a response or ReadIndex request. It reports whether that copy makes the original
 // unnecessary. Acknowledgements and heartbeat responses are still needed, because only the originals count.
 func (n *Node) sendUnsynced(m Message) (replaced bool) {
-	if !n.stall.active || !m.Type.mayBeUnsynced() || m.To != n.leader || n.backlogFull() {
+	if !n.stall.active || !m.Type.mayBeUnsynced() || m.To != n.leader || !n.hasReported(m.To) || n.backlogFull() {
 		return false
 	}
 	m.Unsynced = true
