@@ -21,7 +21,6 @@ func causes() []cause {
 		{regexp.MustCompile(`^\s*(export\s+)?ETCD_\w+=`), "this is a list of environment variables, not a configuration file: load it into the environment (systemd: EnvironmentFile=)"},
 		{regexp.MustCompile("^\\s*```"), "a code fence is not part of the file: remove the line"},
 		{regexp.MustCompile(`\{\{.*\}\}|^\s*\{%`), "a template placeholder was not substituted"},
-		{regexp.MustCompile(`^ *` + "\t" + `\s*[\w-]+:`), "tabs and spaces are mixed in the indentation: use spaces"},
 		{regexp.MustCompile(`^\s*[\w-]+：`), `write the colon as ":"`},
 		{regexp.MustCompile(`^\s*[\w-]+:(/[^/]|[^\s/])`), "a space is missing after the colon"},
 		{regexp.MustCompile(`^\s*--?[a-z-]+([= ]|$)`), `this is a flag; in a file, write "key: value"`},
@@ -50,6 +49,9 @@ func explainYAML(text string, err error) error {
 		return errors.New(strings.Join(all, "; "))
 	}
 	lines := strings.Split(text, "\n")
+	if i := blamedTab(lines, message); i >= 0 {
+		return fmt.Errorf("line %d: the line is indented with a tab, which YAML forbids: use spaces", i+1)
+	}
 	at, message := blamedLine(lines, message)
 	for _, c := range causes() {
 		for i := at; i >= max(0, at-1); i-- {
@@ -68,6 +70,22 @@ func explainYAML(text string, err error) error {
 var mayHavePassword = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)passw|username|discovery.user`) })
 
 var numbered = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^line (\d+): `) })
+
+// blamedTab returns the index of the line if the parser has stopped at a tab in its indentation, and otherwise -1.
+func blamedTab(lines []string, message string) int {
+	if !strings.Contains(message, "tab character") && !strings.Contains(message, "cannot start any token") {
+		return -1
+	}
+	at := 0 // the parser leaves the first line out
+	if m := numbered().FindStringSubmatch(message); m != nil {
+		number, _ := strconv.Atoi(m[1]) // a number by the expression
+		at = min(number, len(lines)) - 1
+	}
+	if !strings.HasPrefix(strings.TrimLeft(lines[at], " "), "\t") {
+		return -1
+	}
+	return at
+}
 
 // blamedLine returns the index of the line that the parser's message is about, and the
 // message without it.

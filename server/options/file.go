@@ -2,6 +2,7 @@ package options
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -15,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
 // fileBytesMax limits the size of a configuration file, so that a wrong path (a
@@ -49,7 +51,7 @@ func (s *Set) readFile() error {
 }
 
 func (s *Set) readYAML(path string, content []byte) error {
-	text, err := plainText(content)
+	text, err := textfile.Decode(content)
 	if err != nil {
 		return err
 	}
@@ -75,18 +77,15 @@ func (s *Set) readYAML(path string, content []byte) error {
 
 // parseYAML reads keys and values.
 func parseYAML(text string) (tree map[string]any, err error) {
-	asJSON, err := toJSON(text)
-	if err != nil {
-		if spaced, ok := spacesForTabs(text); ok {
-			if again, failed := toJSON(spaced); failed == nil {
-				asJSON, err = again, nil
-			}
-		}
+	lines := strings.Split(text, "\n")
+	if err := checkCharacters(lines); err != nil {
+		return nil, err
 	}
+	asJSON, err := toJSON(text)
 	if err != nil {
 		return nil, explainYAML(text, err)
 	}
-	if err := checkWhole(text); err != nil {
+	if err := cmp.Or(checkWhole(text), checkBlocks(lines)); err != nil {
 		return nil, err
 	}
 	d := json.NewDecoder(bytes.NewReader(asJSON))

@@ -29,10 +29,7 @@ func (l *literal) UnmarshalYAML(unmarshal func(any) error) error {
 
 // literals returns the values of a file that parseYAML has accepted.
 func literals(text string) (file literal) {
-	if yamlv2.Unmarshal([]byte(text), &file) != nil {
-		spaced, _ := spacesForTabs(text)
-		_ = yamlv2.Unmarshal([]byte(spaced), &file) // parseYAML has read one of the two
-	}
+	_ = yamlv2.Unmarshal([]byte(text), &file) // parseYAML has read the same text
 	return file
 }
 

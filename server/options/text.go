@@ -1,104 +1,80 @@
 package options
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"sync"
 	"unicode/utf8"
-
-	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
-// Configuration files come from editors on Windows, from web pages and from
-// chats. plainText takes what such a way adds and YAML can't read: another
-// encoding, a byte-order mark, odd spaces and quotation marks, a code fence. It
-// changes nothing between the quotes or inside a value.
+// Web pages and text processors put characters in a file that look like YAML's syntax, but are text to the parser.
+// With data-dir: “/x”, a member would create an empty store in a folder named “. Such characters are legal in comments,
+// between plain quotes, and inside a value.
 
-// plainText returns the text of a configuration file for the YAML parser, with as many
-// lines as the file. Errors name the cause and the line.
-func plainText(content []byte) (string, error) {
-	text, err := textfile.Decode(content)
-	if err != nil {
-		return "", err
-	}
-	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		if !isContent(line) {
-			line = strings.TrimSpace(line) // YAML refuses tabs even there
-		}
-		lines[i] = tidy(line)
-	}
-	dropFence(lines)
-	return strings.Join(lines, "\n"), nil
+// A lookalike is a place where a character would be misread. The pattern's only group is that character.
+type lookalike struct {
+	pattern *regexp.Regexp
+	cause   string
 }
 
-// oddSpaces are spaces that YAML takes for letters.
-const oddSpaces = "\u00a0\u1680\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff"
+var lookalikes = sync.OnceValue(func() []lookalike {
+	const (
+		odd        = `\x{a0}\x{1680}\x{2000}-\x{200b}\x{202f}\x{205f}\x{2060}\x{3000}\x{feff}`
+		key        = `(?:[\w.-]+|"[\w.-]+"|'[\w.-]+')[ \t]*`
+		valueStart = `^[ \t]*(?:-[ \t]+|` + key + `:[ \t]+)?(?:[\[{][ \t]*)?`
+		valueEnd   = `[ \t]*(?:$|[,:\]}]|[ \t]#)`
+		noComment  = `(?:[^#]|[^ \t#]#+)*`
+		quoted     = `(?:"(?:[^"\\]|\\.)*"?|'(?:[^']|'')*'?)`
 
-// keyLine splits a line with a key into indentation, key, colon and value.
-var keyLine = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^([ \t` + oddSpaces + `]*)([\w.-]+|"[\w.-]+"|'[\w.-]+')([ \t` + oddSpaces + `]*:)([ \t` + oddSpaces + `]+)(.*?)([ \t` + oddSpaces + `]*)$`)
+		oddSpace  = "is a special space, which YAML reads as text: replace it with a plain space"
+		oddQuote  = "is a typographic quotation mark, which YAML reads as text: put plain quotes in place of both marks"
+		notInYAML = "is a control character: remove it"
+	)
+	return []lookalike{
+		{regexp.MustCompile(`^[ \t]*(?:-|` + key + `:)?[ \t]*([` + odd + `])`), oddSpace},
+		{regexp.MustCompile(`^[ \t]*` + key + `([` + odd + `])[ \t` + odd + `]*:`), oddSpace},
+		{regexp.MustCompile(`^(?:` + valueStart + quoted + `)?` + noComment + `([` + odd + `])[ \t]*$`), oddSpace},
+		{regexp.MustCompile(valueStart + `([“”„«])[^“”„«»"]*[“”»"]` + valueEnd), oddQuote},
+		{regexp.MustCompile(valueStart + `([‘’‚])[^‘’‚]*[‘’']` + valueEnd), oddQuote},
+		{regexp.MustCompile(`([\x00-\x08\x0b-\x1f\x7f])`), notInYAML},
+	}
 })
 
-var (
-	indentation = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[ \t` + oddSpaces + `]*`) })
-	oddSpace    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[` + oddSpaces + `]`) })
-	// quoted is a value between the quotation marks of a text processor.
-	quoted = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^(?:[“”„«]([^“”„«»"\\]*)[“”»]|[‘’‚]([^‘’‚"\\]*)[‘’])([ \t]+#.*)?$`)
-	})
-)
-
-// tidy replaces odd spaces around a key and its value, and typographic quotation
-// marks around the value.
-func tidy(line string) string {
-	if strings.IndexFunc(line, func(r rune) bool { return r >= utf8.RuneSelf }) < 0 {
-		return line
+// checkCharacters refuses the first line with a lookalike. The error omits the line's text, which may be a password.
+func checkCharacters(lines []string) error {
+	for i, line := range lines {
+		for _, l := range lookalikes() {
+			if at := l.pattern.FindStringSubmatchIndex(line); at != nil {
+				character, _ := utf8.DecodeRuneInString(line[at[2]:])
+				return fmt.Errorf("line %d, column %d: %#U %s", i+1, utf8.RuneCountInString(line[:at[2]])+1, character, l.cause)
+			}
+		}
 	}
-	parts := keyLine().FindStringSubmatch(line)
-	if parts == nil {
-		indent := indentation().FindString(line)
-		return oddSpace().ReplaceAllString(indent, " ") + line[len(indent):]
-	}
-	value := parts[5]
-	if m := quoted().FindStringSubmatch(value); m != nil {
-		value = `"` + m[1] + m[2] + `"` + m[3]
-	}
-	return oddSpace().ReplaceAllString(parts[1], " ") + parts[2] + ": " + value
+	return nil
 }
 
-// dropFence empties the lines of a code fence around the whole file.
-func dropFence(lines []string) {
-	first, last := -1, -1
-	for i, line := range lines {
-		if strings.TrimSpace(line) == "" {
-			continue
-		}
-		if first < 0 {
-			first = i
-		}
-		last = i
-	}
-	if first < 0 || !strings.HasPrefix(strings.TrimSpace(lines[first]), "```") {
-		return
-	}
-	lines[first] = ""
-	if strings.TrimSpace(lines[last]) == "```" {
-		lines[last] = ""
-	}
-}
+var blockHeader = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(?:[^#]*[:-])?[ \t]+(?:[&!]\S*[ \t]+)*[|>][\d+-]*(?:[ \t]+#.*)?[ \t]*$`)
+})
 
-// spacesForTabs replaces the tabs of the indentation, where YAML allows only
-// spaces. A file that mixes both doesn't say how deep a line is: ok is false then.
-func spacesForTabs(text string) (out string, ok bool) {
-	lines := strings.Split(text, "\n")
-	spaces, tabs := false, false
+// checkBlocks refuses a line that looks like a comment or like an empty line, but is a part of a value after | or >.
+func checkBlocks(lines []string) error {
+	header, depth := -1, 0 // the current block's first line, and the indentation of the block's text once that is known
 	for i, line := range lines {
-		rest := strings.TrimLeft(line, " \t")
-		indent := line[:len(line)-len(rest)]
-		spaces = spaces || strings.Contains(indent, " ")
-		tabs = tabs || strings.Contains(indent, "\t")
-		lines[i] = strings.ReplaceAll(indent, "\t", "  ") + rest
+		blank := strings.TrimSpace(line) == ""
+		if header >= 0 && depth == 0 && !blank {
+			depth = max(indent(line), indent(lines[header])+1)
+		}
+		switch inBlock := header >= 0 && (blank || indent(line) >= depth); {
+		case inBlock && depth > 0 && len(line) > depth && !isContent(line):
+			return fmt.Errorf("line %d: the comment or blank line would be a part of the value that begins in line %d: remove the line", i+1, header+1)
+		case inBlock:
+		case blockHeader().MatchString(line):
+			header, depth = i, 0
+		default:
+			header = -1
+		}
 	}
-	return strings.Join(lines, "\n"), tabs && !spaces
+	return nil
 }

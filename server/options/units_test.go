@@ -54,7 +54,7 @@ func TestEveryUnitIsNamed(t *testing.T) {
 
 func TestTextStaysAsWritten(t *testing.T) {
 	for _, text := range []string{"010", "no", "Off", "1.10", "0x1F", "1e3", "1_000", "+5", "12345678901234567890123"} {
-		s, err := parse(t, "", "", "name: "+text+" # comment\nclient-transport-security:\n\tkey-file: "+text+"\npre-vote: no\nmax-txn-ops: 010\n")
+		s, err := parse(t, "", "", "name: "+text+" # comment\nclient-transport-security:\n  key-file: "+text+"\npre-vote: no\nmax-txn-ops: 010\n")
 		if err != nil {
 			t.Fatal(err)
 		}
