@@ -20,6 +20,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/course/internal/explore"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
@@ -191,7 +192,7 @@ func newExploreFilm() *cobra.Command {
 	return &cobra.Command{
 		Use: "film", Short: "Simulate the run requested on stdin, and print it as JSON", Args: cobra.NoArgs, Hidden: true,
 		RunE: cli.Run(func(c *cobra.Command, _ []string) error {
-			ask, err := io.ReadAll(c.InOrStdin())
+			ask, err := io.ReadAll(textfile.NewReader(c.InOrStdin()))
 			if err != nil {
 				return err
 			}

@@ -65,7 +65,7 @@ func (r *simResults) load(name string, settings simSettings, seen func(*simJSON)
 	if whole == 0 {
 		return json.NewEncoder(r.file).Encode(simCampaign{settings})
 	}
-	lines := strings.Split(string(text[:whole-1]), "\n")
+	lines := strings.Split(strings.TrimPrefix(string(text[:whole-1]), "\ufeff"), "\n") // appended lines are UTF-8
 	var head struct{ Campaign *simSettings }
 	if err := json.Unmarshal([]byte(lines[0]), &head); err != nil || head.Campaign == nil {
 		return fmt.Errorf("%s is not a results file of holdfast sim", name)

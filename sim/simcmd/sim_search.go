@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
-	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/sim"
@@ -176,7 +175,6 @@ func (f *searchFlags) searches(args []string) (_ []preset, err error) {
 		if _, err := harness.ParseScenario(own.start, nil, f.protocols[0]); err != nil {
 			return nil, fmt.Errorf("%s: %w", args[0], err)
 		}
-		own.start, _ = textfile.Decode([]byte(own.start)) // the parser has decoded the same text
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.setValues)) {
 		own.start = "set " + name + " " + f.setValues[name] + "\n" + own.start

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
 	"github.com/holdfast-db/holdfast/server/options"
@@ -176,12 +177,15 @@ func readLog(name string, stdin io.Reader) []byte {
 		source = file
 	}
 	var b bytes.Buffer
-	lines := bufio.NewReader(source)
+	lines := bufio.NewReader(textfile.NewReader(source))
 	for {
 		line, err := lines.ReadString('\n')
 		b.WriteString(withoutKeys(line))
 		if b.Len() > 2*logBytesMax { // standard input has no end to seek
 			b.Next(b.Len() - logBytesMax)
+		}
+		if err != nil && !errors.Is(err, io.EOF) {
+			fmt.Fprintln(&b, err)
 		}
 		if err != nil {
 			return b.Bytes()

@@ -40,6 +40,16 @@ func TestLogLinesLoseTheirKeys(t *testing.T) {
 	}
 }
 
+func TestLogAsWindowsSavesIt(t *testing.T) {
+	const line = `{"level":"info","msg":"ready"}`
+	utf16 := "\xff\xfe" + strings.Join(strings.Split(line+"\r\n", ""), "\x00") + "\x00"
+	for _, log := range []string{"\ufeff" + line + "\r\n", utf16} {
+		if got := string(readLog("-", strings.NewReader(log))); got != line+"\n" {
+			t.Errorf("%q: got %q", log, got)
+		}
+	}
+}
+
 // No key survives, whatever it contains, and wherever a long line is split in two.
 func FuzzWithoutKeys(f *testing.F) {
 	for cut := range uint(200) {

@@ -16,6 +16,8 @@ import (
 	"unicode/utf8"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
 // txnBytesMax limits the input. An escape takes four bytes, and a member accepts requests of at most 32 MiB.
@@ -34,7 +36,7 @@ type txnReader struct {
 // returns after the third list. If prompts is nil, only empty lines may follow. An invalid line doesn't end the reading,
 // because the shell would run the rest of a paste.
 func ReadTxn(input io.Reader, prompts io.Writer) (*pb.TxnRequest, error) {
-	r := txnReader{limited: &io.LimitedReader{R: input, N: txnBytesMax}}
+	r := txnReader{limited: &io.LimitedReader{R: textfile.NewReader(input), N: txnBytesMax}}
 	r.lines = bufio.NewReader(r.limited)
 	txn := &pb.TxnRequest{}
 	for i, list := range []struct {
@@ -80,7 +82,13 @@ func (r *txnReader) next() (string, error) {
 	if err != nil && r.limited.N == 0 {
 		return "", fmt.Errorf("the input has %d MiB or more, which no member accepts: check the input", txnBytesMax>>20)
 	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return "", fmt.Errorf("line %d: %w", r.number, err)
+	}
 	trimmed := strings.TrimSpace(line)
+	if r.invalid == nil && strings.Contains(line[:min(2, len(line))], "\x00") { // no valid line begins like that
+		r.invalid = fmt.Errorf("line %d has a NUL byte, as in UTF-32 or in UTF-16 without a byte-order mark: save the input as UTF-8", r.number)
+	}
 	if r.invalid == nil && trimmed != strings.Trim(line, " \t\r\n") {
 		r.invalid = fmt.Errorf("line %d begins or ends with a special space, such as a no-break space: remove the space, or put quotes around its word", r.number)
 	}

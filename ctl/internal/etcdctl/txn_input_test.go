@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/text/encoding/unicode"
+
 	"google.golang.org/protobuf/proto"
 )
 
@@ -27,21 +29,37 @@ var refusedTxns = map[string]string{
 	`mod("a") = "1" && c("b") = "0"` + "\n\n\n\n": "line 1: not a comparison",
 
 	// etcdctl fails or crashes.
-	"\nput k\n\n\n":                   "put has no value",
-	`mod("a") >= "1"` + "\n\n\n\n":    "unknown operator",
-	`mod("a") = "x"` + "\n\n\n\n":     "decimal number",
-	`age("a") = "1"` + "\n\n\n\n":     "unknown target",
-	`lease("a") = "x"` + "\n\n\n\n":   "not a lease ID",
-	"put k v\n\n\n\n":                 "begin with an empty line",
-	"\nput k -5\n\n\n":                `put "--" before`,
-	"\nput k -hello\n\n\n":            "unknown flag: -h",
-	"\nput --help\n\n\n":              `put "--" before`,
-	"\nput k \"\\q\"\n\n\n":           "unknown escape",
-	"\nput k v --ignore-value\n\n\n":  "pass only KEY",
-	"\ndel k --prefix --from-key\n\n": "only one of them",
-	"\ndelete k\n\n\n":                "get, put or del",
-	"\nput k v\n\n":                   "after 2 of 3",
-	"":                                "after 0 of 3",
+	"\nput k\n\n\n":                           "put has no value",
+	`mod("a") >= "1"` + "\n\n\n\n":            "unknown operator",
+	`mod("a") = "x"` + "\n\n\n\n":             "decimal number",
+	`age("a") = "1"` + "\n\n\n\n":             "unknown target",
+	`lease("a") = "x"` + "\n\n\n\n":           "not a lease ID",
+	"put k v\n\n\n\n":                         "begin with an empty line",
+	"\nput k -5\n\n\n":                        `put "--" before`,
+	"\nput k -hello\n\n\n":                    "unknown flag: -h",
+	"\nput --help\n\n\n":                      `put "--" before`,
+	"\nput k \"\\q\"\n\n\n":                   "unknown escape",
+	"\nput k v --ignore-value\n\n\n":          "pass only KEY",
+	"\ndel k --prefix --from-key\n\n":         "only one of them",
+	"\n\x00p\x00u\x00t\x00\n\x00\n\x00\n\x00": "line 2 has a NUL byte",
+	"\xff\xfe\n\x00\x3d\xd8\n\x00":            "line 2: the text starts in UTF-16",
+	"\ndelete k\n\n\n":                        "get, put or del",
+	"\nput k v\n\n":                           "after 2 of 3",
+	"":                                        "after 0 of 3",
+}
+
+func TestTxnAsWindowsSavesIt(t *testing.T) {
+	const text = "mod(\"é\") = \"0\"\r\n\r\nput é 上\r\n\r\n\r\n"
+	want, err := ReadTxn(strings.NewReader(strings.ReplaceAll(text, "\r", "")), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
+	for _, input := range []string{text, "\ufeff" + text, utf16} {
+		if got, err := ReadTxn(strings.NewReader(input), nil); err != nil || !proto.Equal(got, want) {
+			t.Errorf("%q: got %v, %v", input, got, err)
+		}
+	}
 }
 
 func TestAmbiguousTxnIsRefused(t *testing.T) {

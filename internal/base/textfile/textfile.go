@@ -37,10 +37,12 @@ func Decode(content []byte) (string, error) {
 		return "", errorAfter(text[:i], "the text is not UTF-8 (probably a Windows code page or Latin-1): save it as UTF-8")
 	}
 	if i := firstReplaced(text, content); i >= 0 {
-		return "", errorAfter(text[:i], "the text starts in UTF-16 but has an invalid character: correct the line, and save it as UTF-8")
+		return "", errorAfter(text[:i], invalidUTF16)
 	}
 	return withLF(text), nil
 }
+
+const invalidUTF16 = "the text starts in UTF-16 but has an invalid character: correct the character, and save it as UTF-8"
 
 func withLF(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")

@@ -9,11 +9,13 @@ import (
 	"runtime"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"golang.org/x/term"
 
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -91,9 +93,10 @@ func (f *LoginFlags) missingPassword(name string, try func(name, password string
 // ReadPassword reads byte by byte, so that the following lines remain for a script's next command. It stops early in a
 // line that is longer than bytesMax.
 func ReadPassword(r io.Reader, bytesMax int) (string, error) {
+	text := textfile.NewReader(singleBytes{r})
 	var line []byte
 	for b := make([]byte, 1); len(line) <= bytesMax+len("\r"); line = append(line, b[0]) {
-		_, err := io.ReadFull(r, b)
+		_, err := io.ReadFull(text, b)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return "", fmt.Errorf("reading the password from standard input: %w", err)
 		}
@@ -101,8 +104,17 @@ func ReadPassword(r io.Reader, bytesMax int) (string, error) {
 			break
 		}
 	}
-	return strings.TrimSuffix(string(line), "\r"), nil
+	password := strings.TrimSuffix(string(line), "\r")
+	if len(password) <= bytesMax && (!utf8.ValidString(password) || strings.Contains(password, "\x00")) {
+		return "", cli.ExitWith(cli.ExitUsage, errors.New("the password on standard input is not UTF-8, or has a NUL byte: save it as UTF-8"))
+	}
+	return password, nil
 }
+
+// singleBytes keeps a buffered reader from reading ahead.
+type singleBytes struct{ io.Reader }
+
+func (s singleBytes) Read(p []byte) (int, error) { return s.Reader.Read(p[:min(1, len(p))]) }
 
 func openTerminal() (*os.File, error) {
 	device := "/dev/tty"

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -76,7 +77,8 @@ func peekLine(input *os.File) (line string, complete bool) {
 	} else {
 		n = peekPipe(input, buffer)
 	}
-	first, _, complete := bytes.Cut(buffer[:n], []byte("\n"))
+	text, _ := io.ReadAll(textfile.NewReader(bytes.NewReader(buffer[:n]))) // an error in the first line leaves it incomplete
+	first, _, complete := bytes.Cut(text, []byte("\n"))
 	return strings.TrimSuffix(string(first), "\r"), complete
 }
 

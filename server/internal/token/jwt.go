@@ -11,6 +11,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/state"
 )
@@ -52,11 +53,11 @@ func newJWT(options map[string]string) (*JWT, error) {
 	if t.method == nil {
 		return nil, fmt.Errorf("%w: sign-method=%s is not RS, PS, ES or HS with 256, 384 or 512, or EdDSA", ErrOptions, options["sign-method"])
 	}
-	public, err := keyFile(options, "pub-key")
+	public, err := t.keyFile(options, "pub-key")
 	if err != nil {
 		return nil, err
 	}
-	private, err := keyFile(options, "priv-key")
+	private, err := t.keyFile(options, "priv-key")
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +68,8 @@ func newJWT(options map[string]string) (*JWT, error) {
 	return t, nil
 }
 
-func keyFile(options map[string]string, name string) ([]byte, error) {
+// keyFile returns the text of a PEM file, or the exact bytes of an HMAC secret.
+func (t *JWT) keyFile(options map[string]string, name string) ([]byte, error) {
 	file := options[name]
 	if file == "" {
 		return nil, nil
@@ -76,7 +78,14 @@ func keyFile(options map[string]string, name string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrOptions, name, err)
 	}
-	return b, nil
+	if isHMAC(t.method) {
+		return b, nil
+	}
+	text, err := textfile.Decode(b)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s must be a PEM file: %w", ErrOptions, name, err)
+	}
+	return []byte(text), nil
 }
 
 // keys sets the keys to sign and to verify with.

@@ -229,6 +229,24 @@ func TestJWT(t *testing.T) {
 	}
 }
 
+func TestKeyFilesAsWindowsSavesThem(t *testing.T) {
+	f := makeFiles(t)
+	for _, name := range []string{"ec.key", "ec.pub"} {
+		text, err := os.ReadFile(filepath.Join(f.dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.write(t, name, []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")))
+	}
+	f.jwt(t, "jwt,sign-method=ES256,priv-key=@ec.key,pub-key=@ec.pub")
+
+	const secret = "\xff\xfe0123456789abcdef\r\n0123456789abcdef"
+	f.write(t, "secret.key", []byte(secret))
+	if got := f.jwt(t, "jwt,sign-method=HS256,priv-key=@secret.key").sign.([]byte); string(got) != secret {
+		t.Errorf("the HMAC secret is read as %q", got)
+	}
+}
+
 // sameBytes: the last letter of base64 has bits that mean nothing.
 func sameBytes(a, b string) bool {
 	last := func(s string) []byte {

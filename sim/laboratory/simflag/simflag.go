@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/laboratory/protocols"
@@ -73,11 +74,19 @@ func readScenario(name string) ([]byte, error) {
 	return text, err
 }
 
+func decode(name string, content []byte) (string, error) {
+	text, err := textfile.Decode(content)
+	if err != nil {
+		return "", cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s: %w", name, err))
+	}
+	return text, nil
+}
+
 // ScenarioText returns the text of a file, or of the story that has this name.
 func ScenarioText(name string) (string, error) {
-	text, err := readScenario(name)
+	content, err := readScenario(name)
 	if err == nil {
-		return string(text), nil
+		return decode(name, content)
 	}
 	if story, ok := sim.Story(name); ok {
 		return story, nil
