@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
@@ -75,7 +76,7 @@ func (b *backup) killFollower() error {
 // run kills and restarts the follower until ctx is done, and leaves the follower running.
 func (b *backup) run(ctx context.Context, random *rand.Rand) error {
 	for {
-		pause(ctx, time.Duration(random.Int64N(int64(4*time.Second))))
+		ctxtime.Sleep(ctx, time.Duration(random.Int64N(int64(4*time.Second))))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -83,7 +84,7 @@ func (b *backup) run(ctx context.Context, random *rand.Rand) error {
 		if err := b.killFollower(); err != nil {
 			return err
 		}
-		pause(ctx, time.Duration(random.Int64N(int64(time.Second))))
+		ctxtime.Sleep(ctx, time.Duration(random.Int64N(int64(time.Second))))
 		end()
 		if err := b.startFollower(); err != nil {
 			return err
@@ -114,7 +115,7 @@ func (b *backup) command(ctx context.Context, name string, args ...string) ([]ar
 
 // await waits until the archive has a revision.
 func (b *backup) await(ctx context.Context, revision int64) error {
-	for deadline := time.Now().Add(healTimeout); ; pause(ctx, retryAfter) {
+	for deadline := time.Now().Add(healTimeout); ; ctxtime.Sleep(ctx, retryAfter) {
 		spans, err := b.command(ctx, "list")
 		if len(spans) > 0 && spans[len(spans)-1].To >= revision {
 			return nil

@@ -11,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/pki"
 	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
@@ -129,7 +130,7 @@ func (n *nemesis) awaitCertificate(m *proc.Member, address string, config *tls.C
 			return &verdictError{Unsafe, fmt.Errorf("%s at %s presents certificate %v, but its file contains %v", m.Name, address,
 				state.PeerCertificates[0].SerialNumber, want.SerialNumber)}
 		}
-		pause(ctx, 50*time.Millisecond)
+		ctxtime.Sleep(ctx, 50*time.Millisecond)
 	}
 	return &verdictError{NotBack, fmt.Errorf("%s presents no certificate at %s: %w", m.Name, address, last)}
 }
@@ -193,7 +194,7 @@ func (n *nemesis) changePermissions(context.Context) error {
 		if err == nil {
 			return nil
 		}
-		pause(ctx, 100*time.Millisecond)
+		ctxtime.Sleep(ctx, 100*time.Millisecond)
 	}
 	return nil // no member serves; the round's verdict covers that
 }

@@ -11,6 +11,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // replaced is the kind of event that churn causes.
@@ -132,7 +134,7 @@ func (c *changer) until(ctx context.Context, what string, wanted func(*etcdserve
 		}
 		if err != nil {
 			last = err
-			pause(ctx, 100*time.Millisecond)
+			ctxtime.Sleep(ctx, 100*time.Millisecond)
 		}
 	}
 	return &verdictError{NotBack, fmt.Errorf("%s of the member at %s did not succeed within %v: %w", what, c.url, churnTimeout, last)}

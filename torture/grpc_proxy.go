@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
@@ -72,7 +73,7 @@ func (p *grpcProxy) awaitRead(ctx context.Context, client *clientv3.Client) erro
 		case ctx.Err() != nil:
 			return fmt.Errorf("grpc-proxy serves no read: %w: see %s", err, p.logPath)
 		}
-		pause(ctx, afterError)
+		ctxtime.Sleep(ctx, afterError)
 	}
 }
 

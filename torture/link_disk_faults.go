@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // The kinds of event that link and disk faults cause.
@@ -47,7 +49,7 @@ func (f *linkAndDiskFaults) run(ctx context.Context) error {
 	}
 	f.random.Shuffle(len(plan), func(i, j int) { plan[i], plan[j] = plan[j], plan[i] })
 	for i := 0; ctx.Err() == nil; i++ {
-		pause(ctx, f.between(100*time.Millisecond, 1500*time.Millisecond))
+		ctxtime.Sleep(ctx, f.between(100*time.Millisecond, 1500*time.Millisecond))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -87,7 +89,7 @@ func (f *linkAndDiskFaults) cutFor(ctx context.Context, kind, detail string, mem
 	}
 	defer f.journal.begin(kind, detail, f.names(members...)...)()
 	f.network.SetCut(true, sever, ds...)
-	pause(ctx, length)
+	ctxtime.Sleep(ctx, length)
 	f.network.SetCut(false, false, ds...)
 	return nil
 }
@@ -142,7 +144,7 @@ func (f *linkAndDiskFaults) delayLinks(ctx context.Context) error {
 		}
 	}
 	defer f.journal.begin(delayed, fmt.Sprintf("%d directions, up to %v", len(ds), most.Round(time.Millisecond)), f.names(f.all()...)...)()
-	pause(ctx, length)
+	ctxtime.Sleep(ctx, length)
 	f.network.SetDelay(0, ds...)
 	return nil
 }
@@ -168,7 +170,7 @@ func (f *linkAndDiskFaults) setDisksFor(ctx context.Context, kind, words string,
 			return err
 		}
 	}
-	pause(ctx, length)
+	ctxtime.Sleep(ctx, length)
 	for _, i := range victims {
 		if err := f.disks.set(f.cluster.Members[i], byLinkAndDiskFaults, ""); err != nil {
 			return err

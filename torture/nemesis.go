@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
@@ -145,7 +146,7 @@ func (n *nemesis) run(ctx, length context.Context) error {
 		if n.config.Each && i < len(plan) {
 			ctx = all
 		}
-		pause(ctx, n.between(200*time.Millisecond, time.Second))
+		ctxtime.Sleep(ctx, n.between(200*time.Millisecond, time.Second))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -176,7 +177,7 @@ func (n *nemesis) awaitRecovery(ctx context.Context) {
 		if ctx.Err() != nil {
 			return // the round ends, and with it the writes
 		}
-		pause(ctx, 5*time.Millisecond)
+		ctxtime.Sleep(ctx, 5*time.Millisecond)
 	}
 	n.recovery = max(n.recovery, time.Since(begin))
 }
@@ -232,7 +233,7 @@ func (n *nemesis) killAll(ctx context.Context) error {
 		if err := n.start(i); err != nil {
 			return err
 		}
-		pause(ctx, stagger)
+		ctxtime.Sleep(ctx, stagger)
 	}
 	return nil
 }
@@ -247,7 +248,7 @@ func (n *nemesis) killAndStart(ctx context.Context, kind string, victims ...int)
 	if err := n.kill(victims...); err != nil {
 		return err
 	}
-	pause(ctx, down)
+	ctxtime.Sleep(ctx, down)
 	return n.start(victims...)
 }
 
@@ -268,7 +269,7 @@ func (n *nemesis) pauseAndResume(ctx context.Context, kind string, victim int) e
 	if err := m.Pause(); err != nil {
 		return err
 	}
-	pause(ctx, length)
+	ctxtime.Sleep(ctx, length)
 	return m.Resume()
 }
 
@@ -296,7 +297,7 @@ func (n *nemesis) failDisk(ctx context.Context) error {
 	if err := n.disks.set(m, byNemesis, ""); err != nil {
 		return err
 	}
-	pause(ctx, down)
+	ctxtime.Sleep(ctx, down)
 	return n.start(victim)
 }
 
@@ -312,7 +313,7 @@ func (n *nemesis) fillDisk(ctx context.Context) error {
 	if err := n.disks.set(m, byNemesis, "full"); err != nil {
 		return err
 	}
-	pause(ctx, length)
+	ctxtime.Sleep(ctx, length)
 	return n.disks.set(m, byNemesis, "")
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -49,7 +50,7 @@ func (o *observer) run(ctx context.Context) {
 		wg.Go(func() {
 			for ctx.Err() == nil {
 				o.ask(ctx, i)
-				pause(ctx, askEvery)
+				ctxtime.Sleep(ctx, askEvery)
 			}
 		})
 	}

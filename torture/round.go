@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // Parts of a round that draw from a source of their own; writers have the numbers from 0 on.
@@ -217,7 +219,7 @@ type compactor struct {
 }
 
 func (k *compactor) run(ctx context.Context) {
-	pause(ctx, time.Duration(k.random.Int64N(int64(k.length))))
+	ctxtime.Sleep(ctx, time.Duration(k.random.Int64N(int64(k.length))))
 	member := int(k.random.Int64N(int64(len(k.cluster.Members))))
 	for ; ctx.Err() == nil && k.revision > 1; member = (member + 1) % len(k.cluster.Members) {
 		one, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -228,6 +230,6 @@ func (k *compactor) run(ctx context.Context) {
 			k.journal.begin(compacted, fmt.Sprintf("up to %d", k.revision))()
 			return
 		}
-		pause(ctx, retryAfter)
+		ctxtime.Sleep(ctx, retryAfter)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 	lin "github.com/holdfast-db/holdfast/linearizability"
@@ -169,7 +170,7 @@ func (t *runner) watch(ctx context.Context) (stop func()) {
 	wg.Go(func() { t.rig.observer.run(ctx) })
 	if t.config.OnStatus != nil {
 		wg.Go(func() {
-			for last := time.Now(); ctx.Err() == nil; pause(ctx, time.Second) {
+			for last := time.Now(); ctx.Err() == nil; ctxtime.Sleep(ctx, time.Second) {
 				t.config.OnStatus(t.status(time.Since(last)))
 				last = time.Now()
 			}

@@ -16,6 +16,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // slowClient is the kind of event that slowClients cause.
@@ -49,7 +51,7 @@ type slowClients struct {
 
 func (s *slowClients) run(ctx context.Context) error {
 	for {
-		pause(ctx, time.Duration(s.random.Int64N(int64(2*time.Second))))
+		ctxtime.Sleep(ctx, time.Duration(s.random.Int64N(int64(2*time.Second))))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -98,7 +100,7 @@ func (s *slowClients) stall(ctx context.Context, member int, length time.Duratio
 	requests.Go(func() {
 		_, _ = pb.NewKVClient(client.ActiveConnection()).RangeStream(ctx, &pb.RangeRequest{Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))})
 	})
-	pause(ctx, length)
+	ctxtime.Sleep(ctx, length)
 	return s.probe(ctx, member)
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
 
@@ -84,7 +85,7 @@ func (w *writer) run(ctx context.Context) {
 		if op.Response.Outcome != lin.OK {
 			w.errors[address().ReplaceAllString(op.Response.Error, "…")]++
 			w.target = w.clients.drawTarget(w.random)
-			pause(ctx, afterError)
+			ctxtime.Sleep(ctx, afterError)
 		}
 	}
 }
@@ -199,11 +200,4 @@ func (w *writer) remember(op lin.Operation) {
 func readOnly(r lin.Request) bool {
 	writes := func(r lin.Request) bool { return !readOnly(r) }
 	return r.Kind == lin.Range || r.Kind == lin.Txn && !slices.ContainsFunc(r.Then, writes) && !slices.ContainsFunc(r.Else, writes)
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

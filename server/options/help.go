@@ -3,7 +3,8 @@ package options
 import (
 	"fmt"
 	"io"
-	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/base/wordwrap"
 )
 
 // helpWidth is the width at which help texts are wrapped.
@@ -22,7 +23,7 @@ func (s *Set) Help(w io.Writer) {
 			fmt.Fprintf(w, "\n%s:\n", group)
 		}
 		fmt.Fprintf(w, "  --%s '%s'\n", r.Name, r.shownDefault())
-		for line := range strings.SplitSeq(wrap(r.help(), helpWidth-4), "\n") {
+		for _, line := range wordwrap.Lines(r.help(), helpWidth-4) {
 			fmt.Fprintf(w, "    %s\n", line)
 		}
 	}
@@ -47,24 +48,4 @@ func (r *row) help() string {
 	default:
 		return r.Help
 	}
-}
-
-// wrap breaks a text at spaces.
-func wrap(text string, width int) string {
-	var b strings.Builder
-	column := 0
-	for i, word := range strings.Fields(text) {
-		switch {
-		case i == 0:
-		case column+1+len(word) > width:
-			b.WriteByte('\n')
-			column = 0
-		default:
-			b.WriteByte(' ')
-			column++
-		}
-		b.WriteString(word)
-		column += len(word)
-	}
-	return b.String()
 }

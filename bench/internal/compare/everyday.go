@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/grpcclient"
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/bench/internal/versus"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // The row in this file measures the load of a small Kubernetes control plane, where fixed costs dominate. Each member
@@ -210,7 +211,7 @@ func (p *controlPlane) run(d time.Duration) (sample, error) {
 		if err = p.checkWatchers(); err == nil {
 			break
 		}
-		if time.Since(began) > patience || sleep(p.ctx, time.Millisecond) != nil {
+		if time.Since(began) > patience || !ctxtime.Sleep(p.ctx, time.Millisecond) {
 			return nil, err
 		}
 	}

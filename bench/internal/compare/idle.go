@@ -3,6 +3,8 @@ package compare
 import (
 	"context"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // A member counts as idle if it uses less than idleCPU in one idleWindow. The limit applies to each member, so that it
@@ -21,8 +23,8 @@ func waitIdle(ctx context.Context, subjects ...*subject) error {
 		return err
 	}
 	for began := time.Now(); time.Since(began) < idleTimeout; {
-		if err := sleep(ctx, idleWindow); err != nil {
-			return err
+		if !ctxtime.Sleep(ctx, idleWindow) {
+			return ctx.Err()
 		}
 		after, err := cpuByMember(subjects)
 		if err != nil || idle(before, after) {
@@ -57,13 +59,4 @@ func cpuByMember(subjects []*subject) (list []time.Duration, err error) {
 		}
 	}
 	return list, nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 const (
@@ -39,7 +41,8 @@ func registrations(count int) measure {
 			}
 			return err
 		})
-		if err = cmp.Or(err, sleep(ctx, s.shortened(registrationTime))); err != nil {
+		ctxtime.Sleep(ctx, s.shortened(registrationTime))
+		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 		alive, err := clients[0].Leases(ctx)
@@ -70,8 +73,8 @@ func expiry(count int, ttl int64) measure {
 		due := time.Now().Add(time.Duration(ttl) * time.Second)
 		// Listing many leases loads the server, so the polling interval grows with the delay.
 		for pause := time.Until(due); ; pause = min(10*time.Millisecond+time.Since(due)/10, 200*time.Millisecond) {
-			if err := sleep(ctx, pause); err != nil {
-				return nil, err
+			if !ctxtime.Sleep(ctx, pause) {
+				return nil, ctx.Err()
 			}
 			left, err := clients[0].Leases(ctx)
 			if err != nil || len(left.Leases) == 0 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // measure runs one round of a row on one subject.
@@ -194,8 +195,8 @@ const settle = 30 * time.Second
 // no key is missing.
 func footprint(settle time.Duration) measure {
 	return func(ctx context.Context, s *subject) (sample, error) {
-		if err := sleep(ctx, s.shortened(settle)-time.Since(s.runner.lastLoad)); err != nil {
-			return nil, err
+		if !ctxtime.Sleep(ctx, s.shortened(settle)-time.Since(s.runner.lastLoad)) {
+			return nil, ctx.Err()
 		}
 		u, err := s.Memory()
 		if err != nil {

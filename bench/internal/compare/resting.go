@@ -3,6 +3,8 @@ package compare
 import (
 	"context"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // The row in this file measures what a cluster costs while no client sends requests.
@@ -24,8 +26,8 @@ func idleCost(ctx context.Context, s *subject) (sample, error) {
 		return nil, err
 	}
 	began := time.Now()
-	if err := sleep(ctx, s.shortened(restTime)); err != nil {
-		return nil, err
+	if !ctxtime.Sleep(ctx, s.shortened(restTime)) {
+		return nil, ctx.Err()
 	}
 	cpu, bytes := -before, int64(0)
 	for _, m := range s.Members {

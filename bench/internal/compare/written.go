@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -82,7 +83,8 @@ func trickle(ctx context.Context, s *subject, c *local.Cluster) (sample, error) 
 			return nil, err
 		}
 		// The last put is followed by its share of the time, and of the background writes.
-		if err := errors.Join(failures(o), sleep(ctx, time.Duration(o.Sent)*time.Second-time.Since(began))); err != nil {
+		ctxtime.Sleep(ctx, time.Duration(o.Sent)*time.Second-time.Since(began))
+		if err := errors.Join(failures(o), ctx.Err()); err != nil {
 			return nil, err
 		}
 		if written[i], err = c.Members[0].BytesWritten(); err != nil {

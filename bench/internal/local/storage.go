@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -118,7 +119,7 @@ func (r *churning) send(ctx context.Context) error {
 // therefore stay small beside the data.
 func (r *churning) compact(ctx context.Context) error {
 	every := min(historyMax, int64(r.Keys.Count)*r.Keys.PutBytes()/16)
-	for revision, next := int64(0), int64(0); pause(ctx, samplePause) == nil; {
+	for revision, next := int64(0), int64(0); ctxtime.Sleep(ctx, samplePause); {
 		if r.put.Load() < next {
 			continue
 		}
@@ -213,8 +214,8 @@ func (r *churning) awaitCycle(ctx context.Context, most int64, done int) (ended 
 	began := r.put.Load()
 	first, _, _ := r.newestSnapshot()
 	for {
-		if err := pause(ctx, samplePause); err != nil {
-			return false, err
+		if !ctxtime.Sleep(ctx, samplePause) {
+			return false, context.Cause(ctx)
 		}
 		size, err := r.Disk()
 		if err != nil {
@@ -242,13 +243,4 @@ func (c *Cluster) newestSnapshot() (name string, size int64, snapshots bool) {
 		}
 	}
 	return name, size, err == nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
@@ -39,7 +40,7 @@ func (l *link) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case f := <-l.frames:
-			if !sleep(ctx, time.Until(f.due)) {
+			if !ctxtime.Sleep(ctx, time.Until(f.due)) {
 				return nil
 			}
 			decoded, _, err := transport.DecodeFrame(f.bytes)
@@ -53,17 +54,6 @@ func (l *link) run(ctx context.Context) error {
 			l.to.post(ev)
 		}
 	}
-}
-
-// sleep returns false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err() == nil
 }
 
 // slowDisk adds the cluster's delay to each sync of a file. Once the cluster has stopped, syncs
@@ -89,7 +79,7 @@ type slowFile struct {
 }
 
 func (f slowFile) SyncData() error {
-	if c := f.cluster; !sleep(c.ctx, time.Duration(c.syncDelay.Load())) {
+	if c := f.cluster; !ctxtime.Sleep(c.ctx, time.Duration(c.syncDelay.Load())) {
 		return c.ctx.Err()
 	}
 	return f.File.SyncData()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/disk/testdisk"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
@@ -42,7 +43,7 @@ func (m *member) campaign() {
 
 // runClock wakes the actors at each tick, until the cluster stops.
 func (m *member) runClock() {
-	for sleep(m.cluster.ctx, tick-time.Since(m.began)%tick) {
+	for ctxtime.Sleep(m.cluster.ctx, tick-time.Since(m.began)%tick) {
 		for _, box := range m.boxes {
 			box.Signal()
 		}

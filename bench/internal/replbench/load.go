@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
@@ -90,10 +91,7 @@ func (l *load) run(ctx context.Context, slice time.Duration) {
 	for i := range l.took {
 		l.done.Go(func() { l.took[i] = l.steps() })
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(slice):
-	}
+	ctxtime.Sleep(ctx, slice)
 	l.over.Store(true)
 	l.done.Wait()
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/holdfast-db/holdfast/internal/base/wordwrap"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -151,14 +153,7 @@ func (t *statusTable) omissions() string {
 
 // wrapped returns a paragraph that begins with an empty line and fits width if possible, or "" for an empty text.
 func wrapped(text string, width int) string {
-	var lines []string
-	for _, word := range strings.Fields(text) {
-		if last := len(lines) - 1; last >= 0 && (width == 0 || utf8.RuneCountInString(lines[last]+" "+word) <= width) {
-			lines[last] += " " + word
-		} else {
-			lines = append(lines, word)
-		}
-	}
+	lines := wordwrap.Lines(text, cmp.Or(width, math.MaxInt))
 	if lines == nil {
 		return ""
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/member/feed"
 )
 
@@ -131,7 +132,7 @@ func (f *Follower) Run(ctx context.Context, endpoints []string, dial Dial) error
 	streams, closeStreams := context.WithCancel(context.WithoutCancel(ctx))
 	defer closeStreams()
 	defer context.AfterFunc(ctx, func() { f.limitStop(streams, closeStreams) })()
-	for ; !f.backlog.drained && streams.Err() == nil; sleep(ctx, pollEvery) {
+	for ; !f.backlog.drained && streams.Err() == nil; ctxtime.Sleep(ctx, pollEvery) {
 		stopping := ctx.Err() != nil
 		before := f.recorder.stored.Index
 		if err := f.round(ctx, endpoints, dialer{streams, dial, len(endpoints) > 1}); err != nil {
@@ -151,20 +152,13 @@ type dialer struct {
 	several bool // there is more than one endpoint
 }
 
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
 func (f *Follower) maintain(ctx context.Context) {
 	every := min(maintainEvery, cmp.Or(f.recorder.KeepFor/4, maintainEvery))
 	for first := true; ctx.Err() == nil; first = false {
 		if err := f.recorder.maintain(f.now(), first); err != nil {
 			f.recorder.report(Problem, "cannot check for expired files: %v", err)
 		}
-		sleep(ctx, every)
+		ctxtime.Sleep(ctx, every)
 	}
 }
 
@@ -257,7 +251,7 @@ func (f *Follower) follow(ctx context.Context, endpoint string, dial dialer, res
 			clear(f.refusals)
 			f.recorder.report(Info, "following %s", endpoint)
 		}
-		sleep(ctx, wait)
+		ctxtime.Sleep(ctx, wait)
 	}
 	if err == nil {
 		err = f.drain(streamCtx, source, restart && responses == 0)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/member/feed"
 )
 
@@ -26,9 +27,9 @@ type backlog struct {
 
 // limitStop calls cancel when the time for a stop has run out. It returns early if streams is canceled.
 func (f *Follower) limitStop(streams context.Context, cancel func()) {
-	sleep(streams, outageStopLimit)
+	ctxtime.Sleep(streams, outageStopLimit)
 	if !f.outage.Load() {
-		sleep(streams, stopLimit-outageStopLimit)
+		ctxtime.Sleep(streams, stopLimit-outageStopLimit)
 	}
 	cancel()
 }
@@ -37,7 +38,7 @@ func (f *Follower) limitStop(streams context.Context, cancel func()) {
 func (f *Follower) limitSilence(stream context.Context, cancel func()) {
 	seen, since := f.followed.Load(), time.Now()
 	for stream.Err() == nil && time.Since(since) < silenceLimit {
-		sleep(stream, pollEvery)
+		ctxtime.Sleep(stream, pollEvery)
 		if followed := f.followed.Load(); followed != seen {
 			seen, since = followed, time.Now()
 		}
@@ -73,7 +74,7 @@ func (f *Follower) drain(ctx context.Context, source feed.Source, restart bool) 
 			}
 			f.backlog.goal = goal
 		}
-		sleep(ctx, wait)
+		ctxtime.Sleep(ctx, wait)
 	}
 	return ctx.Err()
 }

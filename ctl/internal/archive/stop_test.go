@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/member/feed"
 )
 
@@ -38,7 +39,7 @@ func (s *stopStory) Next(ctx context.Context, q feed.Request) (feed.Response, er
 		return r, nil
 	}
 	s.requests++
-	sleep(ctx, s.delay)
+	ctxtime.Sleep(ctx, s.delay)
 	if ctx.Err() != nil || s.failEach != 0 && s.requests%s.failEach == 0 {
 		return feed.Response{}, errors.New("down")
 	}
@@ -112,7 +113,7 @@ func TestStopDuringAnOutageIsQuick(t *testing.T) {
 		ctx, cancel := context.WithTimeout(g.Context(), time.Minute)
 		defer cancel()
 		g.ok(f.Run(ctx, []string{"hung"}, func(ctx context.Context, _ string) (feed.Source, error) {
-			sleep(ctx, 5*time.Second)
+			ctxtime.Sleep(ctx, 5*time.Second)
 			return nil, errors.New("no response")
 		}))
 		g.contains(g.messages.String(), "no member has sent a base")

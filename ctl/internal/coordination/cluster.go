@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -115,7 +116,7 @@ func send[T any](ctx context.Context, c *cluster, do request[T]) (T, error) {
 	for n := range c.members {
 		go func() {
 			i := (first + n) % len(c.members)
-			for pause := time.Duration(n) * hedgeAfter; sleep(ctx, pause); pause = retryAfter {
+			for pause := time.Duration(n) * hedgeAfter; ctxtime.Sleep(ctx, pause); pause = retryAfter {
 				if value, err := attempt(ctx, c.members[i], c.flags.Timeout, do); err == nil || c.refused(err) {
 					results <- result{i, value, err}
 					return
@@ -141,7 +142,7 @@ func send[T any](ctx context.Context, c *cluster, do request[T]) (T, error) {
 func (c *cluster) diagnose(ctx context.Context) {
 	c.diagnosing.Lock()
 	defer c.diagnosing.Unlock()
-	for pause := time.Duration(0); c.started.Load() && sleep(ctx, pause); {
+	for pause := time.Duration(0); c.started.Load() && ctxtime.Sleep(ctx, pause); {
 		switch err := conn.Unreachable(ctx, c.clientConfigs()...); {
 		case err == nil: // the cluster is slow or has no quorum
 			c.outage.Store(nil)
@@ -209,7 +210,7 @@ func (c *cluster) await(ctx context.Context, scope keyspace.Scope, check func() 
 	defer cancel()
 	changed := make(chan struct{}, 1)
 	go func() {
-		for pause := time.Duration(0); sleep(ctx, pause); pause = time.Second {
+		for pause := time.Duration(0); ctxtime.Sleep(ctx, pause); pause = time.Second {
 			c.watch(ctx, scope, changed)
 		}
 	}()
@@ -232,7 +233,7 @@ func (c *cluster) watch(ctx context.Context, scope keyspace.Scope, changed chan<
 	defer cancel()
 	i := c.preferred.Load()
 	go func() {
-		for sleep(ctx, time.Second) {
+		for ctxtime.Sleep(ctx, time.Second) {
 			if c.preferred.Load() != i {
 				cancel()
 			}
@@ -256,13 +257,4 @@ func notify(c chan<- struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -158,7 +159,7 @@ func (r *registration) maintain(ctx context.Context) {
 		r.lease, err = send(ctx, r.cluster, grant(r.ttl))
 		if err != nil && ctx.Err() == nil {
 			r.report(err)
-			sleep(ctx, pollEvery)
+			ctxtime.Sleep(ctx, pollEvery)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
@@ -48,7 +49,7 @@ func recheck(left time.Duration) <-chan time.Time { return time.After(min(left, 
 // await returns true at a point of the schedule, and false if ctx ends first.
 func (r *renewal) await(ctx context.Context, tenths int) bool {
 	for r.until(tenths) > 0 && ctx.Err() == nil {
-		sleep(ctx, min(r.until(tenths), resumePoll))
+		ctxtime.Sleep(ctx, min(r.until(tenths), resumePoll))
 	}
 	return ctx.Err() == nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -132,7 +133,7 @@ func (w *wrapper) endIfInterrupted(result error) {
 // monitor calls lose once task has found that the key or the lease is gone. Any other refusal, as after a change of the
 // password, doesn't end the lease, so the task is repeated.
 func (w *wrapper) monitor(ctx context.Context, action string, lose context.CancelCauseFunc, task func() error) {
-	for pause := time.Duration(0); sleep(ctx, pause); pause = pollEvery {
+	for pause := time.Duration(0); ctxtime.Sleep(ctx, pause); pause = pollEvery {
 		switch err := task(); {
 		case err == nil, errors.Is(err, rpctypes.ErrLeaseNotFound):
 			lose(errKeyGone)

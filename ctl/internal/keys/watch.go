@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/capacity"
@@ -118,7 +119,7 @@ func (f *watchFlags) print(s *conn.Session, scope keyspace.Scope, out *cli.Print
 
 // printChanges prints each event once. It resumes after a lost connection, unless events would be missing.
 func printChanges(s *conn.Session, cursor *keyspace.Cursor, out *cli.Printer) error {
-	for next := time.Now(); pause(s.Context, time.Until(next)); {
+	for next := time.Now(); ctxtime.Sleep(s.Context, time.Until(next)); {
 		next = time.Now().Add(reconnectPause)
 		err := cursor.Watch(s.Context, func(events []*mvccpb.Event, _ int64) error {
 			for _, ev := range events {

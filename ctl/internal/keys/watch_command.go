@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -108,7 +109,7 @@ func (t *trigger) reconnect(ctx context.Context, config clientv3.Config) error {
 			continue
 		}
 		t.outages.Note(err)
-		if !pause(ctx, reconnectPause) {
+		if !ctxtime.Sleep(ctx, reconnectPause) {
 			return ctx.Err()
 		}
 	}
@@ -117,7 +118,7 @@ func (t *trigger) reconnect(ctx context.Context, config clientv3.Config) error {
 // follow keeps the mirror current, until the session fails. It returns nil if a later read times out, because only a
 // new session examines the endpoints again, and can name the cause.
 func (t *trigger) follow(s *conn.Session) error {
-	for next, first := time.Now(), true; pause(s.Context, time.Until(next)); first = false {
+	for next, first := time.Now(), true; ctxtime.Sleep(s.Context, time.Until(next)); first = false {
 		next = time.Now().Add(reconnectPause)
 		cursor := &keyspace.Cursor{Client: s.Client, Timeout: t.flags.Timeout, Scope: t.scope}
 		resp, err := cursor.Read(s.Context)
@@ -151,7 +152,7 @@ func (t *trigger) runAfterChanges(ctx context.Context, ended <-chan error) error
 			due = true
 		case <-t.mirror.written:
 			if t.last != nil {
-				pause(ctx, burstWindow)
+				ctxtime.Sleep(ctx, burstWindow)
 			}
 		}
 		kvs, revision, changed := t.mirror.take(t.failed)
@@ -211,14 +212,4 @@ func (t *trigger) run(ctx context.Context, kvs []*mvccpb.KeyValue, revision int6
 
 func (t *trigger) logf(format string, args ...any) {
 	fmt.Fprintf(t.cmd.ErrOrStderr(), "holdfast: "+format+"\n", args...)
-}
-
-// pause reports whether d has passed before ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

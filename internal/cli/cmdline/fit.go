@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/term"
+
+	"github.com/holdfast-db/holdfast/internal/base/wordwrap"
 )
 
 // terminalWidth returns the columns of w, or 0 if w is not a terminal of a known size.
@@ -94,25 +96,15 @@ func fitItems(items []item, width int) (lines []string) {
 			}
 			it.label = belowLabel
 		}
-		lines = append(lines, wrap(it.label, strings.Repeat(" ", columns(it.label)), it.text, width)...)
+		lines = append(lines, labeled(it.label, strings.Repeat(" ", columns(it.label)), it.text, width)...)
 	}
 	return lines
 }
 
-// wrap breaks text at spaces. The first line begins with first, and the other lines with rest.
-func wrap(first, rest, text string, width int) (lines []string) {
-	line := first
-	for i, word := range strings.Fields(text) {
-		switch {
-		case i == 0:
-			line += word
-		case columns(line+" "+word) > width:
-			lines, line = append(lines, line), rest+word
-		default:
-			line += " " + word
-		}
-	}
-	return append(lines, line)
+// labeled wraps text. The first line begins with first, and the other lines with rest, which is equally wide.
+func labeled(first, rest, text string, width int) []string {
+	wrapped := strings.Join(wordwrap.Lines(text, width-columns(first)), "\n"+rest)
+	return strings.Split(first+wrapped, "\n")
 }
 
 // fitExamples breaks shell commands so that a copy still runs. If a comment doesn't fit beside its command, all
@@ -132,7 +124,7 @@ func fitExamples(examples []string, width int) (lines []string) {
 			lines = append(lines, breakCommand(line, width)...)
 			continue
 		}
-		lines = slices.Insert(lines, start, wrap("  # ", "  # ", comment, width)...)
+		lines = slices.Insert(lines, start, labeled("  # ", "  # ", comment, width)...)
 		if command != "" {
 			lines = append(lines, breakCommand(command, width)...)
 		}

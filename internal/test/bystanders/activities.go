@@ -13,6 +13,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // activity is a row of the table. Each function is optional, but callers need call.
@@ -186,7 +188,7 @@ func addExpiringLeases(b *busyClient) error {
 		}
 		return errOf(b.Put(b.ctx, fmt.Sprint("expiring/", i), "", clientv3.WithLease(lease.ID)))
 	})
-	sleep(b.ctx, time.Until(expiry))
+	ctxtime.Sleep(b.ctx, time.Until(expiry))
 	return err
 }
 

@@ -14,6 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // busyArgument makes this program the busy client. That process reads a plan, prepares, and writes true. It then
@@ -115,7 +117,7 @@ func (b *busyClient) note(err error) {
 		b.mu.Lock()
 		b.result.note(err)
 		b.mu.Unlock()
-		sleep(b.ctx, 50*time.Millisecond)
+		ctxtime.Sleep(b.ctx, 50*time.Millisecond)
 	}
 }
 

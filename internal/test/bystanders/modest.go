@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 const (
@@ -141,7 +143,7 @@ func (m *modestClient) observe(duration time.Duration) experience {
 	for i := range requests {
 		kinds.Go(func() { e.Latencies[i] = m.sample(i, began, duration) })
 	}
-	sleep(m.Ctx(), duration)
+	ctxtime.Sleep(m.Ctx(), duration)
 	e.LeaseLost = !m.leaseLives()
 	kinds.Wait()
 	return e
@@ -153,7 +155,7 @@ func (m *modestClient) sample(kind int, began time.Time, duration time.Duration)
 	var pending sync.WaitGroup
 	for i := range times {
 		due := began.Add(time.Duration(i)*interval + time.Duration(kind)*interval/time.Duration(len(requests)))
-		sleep(m.Ctx(), time.Until(due))
+		ctxtime.Sleep(m.Ctx(), time.Until(due))
 		pending.Go(func() {
 			errs[i] = m.send(requests[kind].send)
 			times[i] = time.Since(due)
@@ -170,17 +172,10 @@ func (m *modestClient) sample(kind int, began time.Time, duration time.Duration)
 
 // leaseLives renews the lease until the cluster gives an answer. A lease without an answer counts as lost.
 func (m *modestClient) leaseLives() bool {
-	for end := time.Now().Add(2 * requestTimeout); time.Now().Before(end) && m.Ctx().Err() == nil; sleep(m.Ctx(), interval) {
+	for end := time.Now().Add(2 * requestTimeout); time.Now().Before(end) && m.Ctx().Err() == nil; ctxtime.Sleep(m.Ctx(), interval) {
 		if err := m.send((*modestClient).renew); err == nil || errors.Is(err, rpctypes.ErrLeaseNotFound) {
 			return err == nil
 		}
 	}
 	return false
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -19,6 +19,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
@@ -110,7 +111,7 @@ func (t *trial) connect(n int) *clientv3.Client {
 
 // limitMemory abandons the trial before a server exhausts the machine. The quota limits the disk space.
 func (t *trial) limitMemory(abandon context.CancelCauseFunc) {
-	for ; t.ctx.Err() == nil; sleep(t.ctx, 200*time.Millisecond) {
+	for ; t.ctx.Err() == nil; ctxtime.Sleep(t.ctx, 200*time.Millisecond) {
 		var resident int64
 		for _, n := range members {
 			usage, _ := t.Member(n).Usage() // a member that is down uses no memory

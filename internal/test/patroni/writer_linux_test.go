@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // timelineQuery returns no row on a replica. The name of a WAL file begins with the timeline, which each promotion raises.
@@ -32,7 +34,7 @@ func startWriter(t *testing.T, nodes ...*node) *writer {
 	var group sync.WaitGroup
 	for _, n := range nodes {
 		group.Go(func() {
-			for pause(t.Context()) {
+			for ctxtime.Sleep(t.Context(), writeInterval) {
 				err := w.write(t.Context(), n)
 				w.record(func() { w.failures[n] = append(w.failures[n], err) })
 			}
@@ -42,10 +44,7 @@ func startWriter(t *testing.T, nodes ...*node) *writer {
 	return w
 }
 
-func pause(ctx context.Context) (proceed bool) {
-	time.Sleep(200 * time.Millisecond)
-	return ctx.Err() == nil
-}
+const writeInterval = 200 * time.Millisecond
 
 // write uses one connection until the first error. A demotion restarts PostgreSQL, so even the shortest causes an error.
 func (w *writer) write(ctx context.Context, n *node) error {
@@ -55,7 +54,7 @@ func (w *writer) write(ctx context.Context, n *node) error {
 	}
 	defer s.conn.Close()
 	defer context.AfterFunc(ctx, func() { s.conn.Close() })()
-	for pause(ctx) {
+	for ctxtime.Sleep(ctx, writeInterval) {
 		began := time.Now()
 		timeline, err := s.query(timelineQuery)
 		if err != nil {

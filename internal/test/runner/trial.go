@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
@@ -254,9 +255,7 @@ func (t *Trial) Wipe(ns ...int) {
 
 // Pause lets time pass as a part of the procedure. Steps that wait for a condition use Await or Retry.
 func (t *Trial) Pause(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-t.Context.Done():
+	if !ctxtime.Sleep(t.Context, d) {
 		t.Must("pause", t.Context.Err())
 	}
 }

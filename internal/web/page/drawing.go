@@ -3,8 +3,9 @@ package page
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"unicode/utf8"
+
+	"github.com/holdfast-db/holdfast/internal/base/wordwrap"
 )
 
 // drawing is a plot as the templates take it. Places across are percentages of the area, places down are pixels.
@@ -133,7 +134,7 @@ type picture struct {
 
 func newPicture(d *drawing) *picture {
 	p := &picture{drawing: d, Width: 760, Left: 16, Top: 40}
-	for _, line := range wrap(d.Note, 115) {
+	for _, line := range wordwrap.Lines(d.Note, 115) {
 		p.Lines = append(p.Lines, text{Y: p.Top + 4, Text: line})
 		p.Top += 17
 	}
@@ -156,19 +157,4 @@ func newPicture(d *drawing) *picture {
 	p.Inner = p.Width - p.Left - 16
 	p.Outer = p.Top + d.Height + 30
 	return p
-}
-
-// wrap breaks a text at spaces into lines of at most so many characters, where it has spaces.
-func wrap(text string, most int) (lines []string) {
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > most {
-			lines, line = append(lines, line), ""
-		}
-		line = strings.TrimSpace(line + " " + word)
-	}
-	if line != "" {
-		lines = append(lines, line)
-	}
-	return lines
 }

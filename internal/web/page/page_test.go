@@ -95,15 +95,6 @@ func TestSVG(t *testing.T) {
 	}
 }
 
-func TestWrap(t *testing.T) {
-	if got := strings.Join(wrap("ab cd  efghijk l µµ", 5), "|"); got != "ab cd|efghijk|l µµ" {
-		t.Error(got)
-	}
-	if got := wrap("", 5); got != nil {
-		t.Errorf("%q", got)
-	}
-}
-
 func TestSave(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "folder")
 	if err := Check(dir); err != nil {

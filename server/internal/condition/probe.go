@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
@@ -90,21 +91,11 @@ func (p Prober) lasts(ctx context.Context, c Set) bool {
 	ctx, cancel := context.WithTimeout(ctx, p.Patience)
 	defer cancel()
 	for p.Member.Condition().Has(c) {
-		if !pause(ctx) {
+		if !ctxtime.Sleep(ctx, pollInterval) {
 			return true
 		}
 	}
 	return false
-}
-
-// pause waits for pollInterval, and reports false if ctx ends first.
-func pause(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(pollInterval):
-		return true
-	}
 }
 
 // NotServingReason explains NotServing if the health report has no other problem.

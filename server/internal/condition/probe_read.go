@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // ReadPatience is how long a probe waits for a member with a full disk to catch up with the leader.
@@ -22,7 +24,7 @@ func (p Prober) readLinearizable(ctx context.Context) error {
 
 	p.cancelIfHopeless(0, cancel)
 	go func() {
-		for began := time.Now(); pause(ctx); {
+		for began := time.Now(); ctxtime.Sleep(ctx, pollInterval); {
 			p.cancelIfHopeless(time.Since(began), cancel)
 		}
 	}()
@@ -68,7 +70,7 @@ func (p Prober) ForLiveness(ctx context.Context) (_ context.Context, stop func()
 	before := p.Member.ReplayProgress()
 	go func() {
 		for p.Member.ReplayProgress() == before {
-			if !pause(ctx) {
+			if !ctxtime.Sleep(ctx, pollInterval) {
 				return
 			}
 		}

@@ -10,6 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // The pause between attempts is doubled after each.
@@ -137,7 +139,8 @@ func (j *joiner) wait(ctx context.Context, r *registry) error {
 		return err
 	}
 	if !open || resp.Err() != nil {
-		return pause(ctx, pauseMin)
+		ctxtime.Sleep(ctx, pauseMin)
+		return ctx.Err()
 	}
 	return nil
 }
@@ -153,8 +156,8 @@ func (j *joiner) retry(ctx context.Context, what string, do func(context.Context
 			return ctx.Err()
 		}
 		j.log.Warn("retry connecting to discovery service", "reason", what, "backoff", wait.String(), "error", err.Error())
-		if err := pause(ctx, wait); err != nil {
-			return err
+		if !ctxtime.Sleep(ctx, wait) {
+			return ctx.Err()
 		}
 	}
 }
@@ -185,17 +188,6 @@ func permanent(err error) bool {
 		return false
 	}
 	return true
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
 }
 
 func ignoreCanceled(err error) error {

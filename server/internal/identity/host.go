@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/member/recovery"
@@ -41,12 +42,8 @@ func (f Finder) Host() recovery.Host {
 func (h host) Now() time.Duration { return time.Since(h.began) }
 
 func (h host) Sleep(d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-h.ctx.Done():
-		return h.ctx.Err()
-	}
+	ctxtime.Sleep(h.ctx, d)
+	return h.ctx.Err()
 }
 
 func (h host) Report(c reason.Condition) {

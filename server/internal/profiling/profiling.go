@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/google/pprof/profile"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 const (
@@ -64,7 +66,7 @@ func (rec recorder) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer rec.stop()
-	wait(r, duration)
+	ctxtime.Sleep(r.Context(), duration)
 }
 
 // serveNamed serves the index, or a profile of package runtime/pprof.
@@ -109,7 +111,7 @@ func serveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, debug 
 		fail(w, http.StatusBadRequest, "seconds must be a positive number, and can't be combined with debug")
 		return
 	}
-	delta, err := change(p, func() { wait(r, duration) })
+	delta, err := change(p, func() { ctxtime.Sleep(r.Context(), duration) })
 	if err != nil {
 		fail(w, http.StatusInternalServerError, "cannot read the profile: "+err.Error())
 		return
@@ -168,14 +170,6 @@ func serveSymbols(w http.ResponseWriter, r *http.Request) {
 func seconds(r *http.Request) (time.Duration, bool) {
 	s, err := strconv.ParseFloat(r.FormValue("seconds"), 64)
 	return time.Duration(min(s, secondsMax) * float64(time.Second)), err == nil && s > 0
-}
-
-// wait returns early if the client leaves.
-func wait(r *http.Request, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-r.Context().Done():
-	}
 }
 
 func asDownload(w http.ResponseWriter, name string) {

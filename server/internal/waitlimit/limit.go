@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 )
 
@@ -167,10 +168,10 @@ func (a *attempt) expired(err error) bool {
 func (a *attempt) refused(err error, keys ...waitKey) error {
 	a.stop()
 	if a.retried {
-		a.sleep(min(retryPause, a.left()))
+		ctxtime.Sleep(a.parent, min(retryPause, a.left()))
 	}
 	if left := a.left(); left < attemptMin {
-		a.sleep(left)
+		ctxtime.Sleep(a.parent, left)
 	} else if a.limit.record(a.began, keys...) {
 		return err
 	}
@@ -182,13 +183,6 @@ func (a *attempt) refused(err error, keys ...waitKey) error {
 }
 
 func (a *attempt) left() time.Duration { return a.limit.timeout - time.Since(a.began) }
-
-func (a *attempt) sleep(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-a.parent.Done():
-	}
-}
 
 // transient reports whether KeepAliveOnce retries after err, as package front words it.
 func transient(err error) bool {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
 	"github.com/holdfast-db/holdfast/internal/base/socket"
 	"github.com/holdfast-db/holdfast/server/proxy/steering"
@@ -79,7 +80,7 @@ func (p *Proxy) accept(ctx context.Context) error {
 			return err
 		default:
 			p.Log.Warn("cannot accept a connection", "error", err.Error())
-			pause(ctx, 10*time.Millisecond) // probably out of file descriptors: wait until some are closed
+			ctxtime.Sleep(ctx, 10*time.Millisecond) // probably out of file descriptors: wait until some are closed
 		}
 	}
 }
@@ -187,7 +188,7 @@ func (p *Proxy) lastResort(ctx context.Context, eligible func(*member) bool) (ne
 
 // probe connects to an endpoint that was set aside until it answers.
 func (p *Proxy) probe(ctx context.Context, m *member) {
-	for pause(ctx, p.RetryDelay) {
+	for ctxtime.Sleep(ctx, p.RetryDelay) {
 		if !p.pool.isAside(m) {
 			return
 		}
@@ -206,17 +207,5 @@ func (p *Proxy) probe(ctx context.Context, m *member) {
 func (p *Proxy) restore(m *member) {
 	if p.pool.restore(m) {
 		p.Log.Info("activated", "address", m.Address)
-	}
-}
-
-// pause reports false when ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

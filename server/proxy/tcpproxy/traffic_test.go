@@ -9,13 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/proxy/steering"
 )
 
 // trickle sends a response that never ends.
 func trickle(w http.ResponseWriter, r *http.Request) {
-	for pause(r.Context(), 20*time.Millisecond) {
+	for ctxtime.Sleep(r.Context(), 20*time.Millisecond) {
 		w.Write(make([]byte, 1000))
 		w.(http.Flusher).Flush()
 	}

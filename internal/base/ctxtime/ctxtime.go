@@ -1,0 +1,18 @@
+// Package ctxtime lets time pass under a context.
+package ctxtime
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits until d has passed or ctx has ended. It returns false if ctx has ended, even if d is not positive.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
