@@ -3,12 +3,10 @@ package admin
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/holdfast-db/holdfast/internal/test/testpty"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -22,14 +20,9 @@ func notesAtTerminal(t *testing.T, args ...string) string {
 			t.Fatal(err)
 		}
 	}
-	screen, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	screen, terminal, err := testpty.Open()
 	check(err)
 	defer screen.Close()
-	check(unix.IoctlSetPointerInt(int(screen.Fd()), unix.TIOCSPTLCK, 0))
-	number, err := unix.IoctlGetUint32(int(screen.Fd()), unix.TIOCGPTN)
-	check(err)
-	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	check(err)
 
 	root := program.Root()
 	root.SetOut(io.Discard)

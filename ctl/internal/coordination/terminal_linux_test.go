@@ -1,7 +1,6 @@
 package coordination
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,17 +8,16 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/holdfast-db/holdfast/internal/test/testpty"
 )
 
 // atTerminal runs a shell script with a new controlling terminal.
 func (f fixture) atTerminal(shell, script string) *process {
-	fd := must(unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC|unix.O_NONBLOCK, 0))
-	must(0, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0))
-	terminal := must(os.OpenFile(fmt.Sprint("/dev/pts/", must(unix.IoctlGetUint32(fd, unix.TIOCGPTN))), os.O_RDWR|unix.O_NOCTTY, 0))
+	keyboard, terminal, err := testpty.Open()
+	must(0, err)
 	cmd := exec.Command(shell, "-c", strings.ReplaceAll(script, "holdfast", `"$`+programVariable+`"`))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	return f.launch(cmd, os.NewFile(uintptr(fd), "ptmx"), terminal)
+	return f.launch(cmd, keyboard, terminal)
 }
 
 func TestCommandReadsTheTerminal(t *testing.T) {

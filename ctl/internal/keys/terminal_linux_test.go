@@ -8,17 +8,15 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/sys/unix"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/test/testpty"
 )
 
 // paste makes a terminal standard input, and types text there, followed by Ctrl-D.
 func paste(t *testing.T, text string) {
-	keyboard := must(os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0))
-	must(0, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
-	number := must(unix.IoctlGetUint32(int(keyboard.Fd()), unix.TIOCGPTN))
-	terminal := must(os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0))
+	keyboard, terminal, err := testpty.Open()
+	must(0, err)
 	before := os.Stdin
 	os.Stdin = terminal
 	t.Cleanup(func() {

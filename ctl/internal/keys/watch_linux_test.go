@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/holdfast-db/holdfast/internal/test/testpty"
 )
 
 func TestWildcardHintOnlyAtTerminal(t *testing.T) {
@@ -23,10 +23,10 @@ func TestWildcardHintOnlyAtTerminal(t *testing.T) {
 		text, _ := io.ReadAll(screen) // a terminal's text ends with EIO
 		return strings.Contains(string(text), "holdfast watch --prefix app/")
 	}
-	screen := must(os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0))
-	must(0, unix.IoctlSetPointerInt(int(screen.Fd()), unix.TIOCSPTLCK, 0))
-	number := must(unix.IoctlGetUint32(int(screen.Fd()), unix.TIOCGPTN))
-	if !hints(screen, must(os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0))) {
+	screen, terminal, err := testpty.Open()
+	must(0, err)
+	defer screen.Close()
+	if !hints(screen, terminal) {
 		t.Error("no hint at a terminal")
 	}
 	r, w, err := os.Pipe()

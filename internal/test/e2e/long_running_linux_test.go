@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/test/testpty"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -34,17 +35,14 @@ func startJob(t *testing.T, dir, script string, terminal bool, env ...string) *s
 	j.cmd.Dir, j.cmd.Env = dir, append(append([]string{"H=" + serverBinary}, toolEnv...), env...)
 	j.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: terminal}
 	var ours, theirs *os.File
+	var err error
 	if terminal {
-		fd := must(unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC|unix.O_NONBLOCK, 0))(t)
-		must(0, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0))(t)
-		theirs = must(os.OpenFile(fmt.Sprint("/dev/pts/", must(unix.IoctlGetUint32(fd, unix.TIOCGPTN))(t)), os.O_RDWR|unix.O_NOCTTY, 0))(t)
-		ours = os.NewFile(uintptr(fd), "ptmx")
+		ours, theirs, err = testpty.Open()
 		j.cmd.Stdin, j.keyboard = theirs, ours
 	} else {
-		var err error
 		ours, theirs, err = os.Pipe()
-		must(0, err)(t)
 	}
+	must(0, err)(t)
 	defer theirs.Close()
 	j.cmd.Stdout, j.cmd.Stderr = theirs, theirs
 	must(0, j.cmd.Start())(t)

@@ -1,0 +1,2 @@
+// Package testpty gives a test a pseudoterminal, on Linux.
+package testpty
