@@ -26,6 +26,9 @@ overrides it. The container image sets such variables.
 A variable can't remove security that the file demands; only a flag can. The start is refused if a variable turns off the file's
 ~client-cert-auth~, or adds a plaintext URL to listeners for which the file has TLS URLs, or TLS settings and no URL.
 
+Holdfast never repairs the [file's text](text-files.md#the-configuration-file). Typographic quotation marks around a value, special
+spaces and indentation with tabs are errors that name the line.
+
 Several URLs are one string with commas, also in the file, and each URL needs a scheme and a port. As in etcd, a tilde in a path
 is an ordinary character, and doesn't mean the home directory; a path that begins with a directory of that name causes a warning.
 

@@ -29,6 +29,7 @@ var lookalikes = sync.OnceValue(func() []lookalike {
 
 		oddSpace  = "is a special space, which YAML reads as text: replace it with a plain space"
 		oddQuote  = "is a typographic quotation mark, which YAML reads as text: put plain quotes in place of both marks"
+		lineBreak = "is an invisible line break: remove it"
 		notInYAML = "is a control character: remove it"
 	)
 	return []lookalike{
@@ -37,6 +38,7 @@ var lookalikes = sync.OnceValue(func() []lookalike {
 		{regexp.MustCompile(`^(?:` + valueStart + quoted + `)?` + noComment + `([` + odd + `])[ \t]*$`), oddSpace},
 		{regexp.MustCompile(valueStart + `([“”„«])[^“”„«»"]*[“”»"]` + valueEnd), oddQuote},
 		{regexp.MustCompile(valueStart + `([‘’‚])[^‘’‚]*[‘’']` + valueEnd), oddQuote},
+		{regexp.MustCompile(`^[ \t]*([\x{85}\x{2028}\x{2029}])`), lineBreak},
 		{regexp.MustCompile(`([\x00-\x08\x0b-\x1f\x7f])`), notInYAML},
 	}
 })

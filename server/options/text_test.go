@@ -96,6 +96,7 @@ func TestLookalikesAreRefused(t *testing.T) {
 		"data-dir: /x\n \u00a0\nname: a":             "line 2, column 2: U+00A0",
 		"data-dir: /x\n\u00a0# y":                    "line 2, column 1: U+00A0",
 		"name: a\n\ufeffdata-dir: /x":                "line 2, column 1: U+FEFF",
+		"data-dir: >-\n\u2028\n  /x":                 "line 2, column 1: U+2028 is an invisible line break",
 		"name: a\n\f\n":                              "line 2, column 1: U+000C is a control character",
 		"data-dir: >-\n  /x\n  # y":                  "line 3: the comment or blank line would be a part of the value that begins in line 1",
 		"data-dir: |-\n  /x\n   \nname: a":           "line 3: the comment or blank line",
