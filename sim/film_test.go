@@ -135,6 +135,7 @@ func TestTellMistakes(t *testing.T) {
 		"rule 6":                            "a mutant ID and the text of the rule",
 		"put x 1 locally":                   "the end of the line",
 		"\xff\xfeh":                         "has an invalid character",
+		"nodes 3\n# caf\xe9":                "line 2",
 		"put x 1 by":                        "a client name",
 		"at event 3 tell something":         "expected an action",
 		"expect leader\nrule 6 do as I say": "must precede the first step",

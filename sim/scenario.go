@@ -88,8 +88,11 @@ func parseScenario(text string, values map[string]string, foreign *foreignScenar
 		return nil, &ParseError{Line: 1, Column: 1, Text: "the scenario exceeds the limit of 1 MiB"}
 	}
 	text, err := textfile.Decode([]byte(text))
+	if at := (*textfile.Error)(nil); errors.As(err, &at) {
+		return nil, &ParseError{Line: at.Line, Column: at.Column, Text: at.Cause}
+	}
 	if err != nil {
-		return nil, &ParseError{Line: 1, Column: 1, Text: err.Error()}
+		return nil, err
 	}
 	s.Title, s.About = syntax.Heading(text)
 	for i, line := range strings.Split(text, "\n") {
