@@ -85,14 +85,23 @@ func (r *txnReader) next() (string, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", fmt.Errorf("line %d: %w", r.number, err)
 	}
-	trimmed := strings.TrimSpace(line)
-	if r.invalid == nil && strings.Contains(line[:min(2, len(line))], "\x00") { // no valid line begins like that
-		r.invalid = fmt.Errorf("line %d has a NUL byte, as in UTF-32 or in UTF-16 without a byte-order mark: save the input as UTF-8", r.number)
+	if r.invalid == nil {
+		r.invalid = checkForm(r.number, line)
 	}
-	if r.invalid == nil && trimmed != strings.Trim(line, " \t\r\n") {
-		r.invalid = fmt.Errorf("line %d begins or ends with a special space, such as a no-break space: remove the space, or put quotes around its word", r.number)
+	return strings.TrimSpace(line), err
+}
+
+// checkForm names the invisible causes for which a line is invalid.
+func checkForm(number int, line string) error {
+	switch {
+	case strings.Contains(line[:min(2, len(line))], "\x00"): // only a key or value may have a NUL
+		return fmt.Errorf("line %d has a NUL byte, as in UTF-32 or in UTF-16 without a byte-order mark: save the input as UTF-8", number)
+	case number == 1 && strings.Count(line, "\r") > 1 && !strings.HasSuffix(line, "\n"):
+		return errors.New("the lines end with CR alone: save the input with LF or CRLF")
+	case strings.TrimSpace(line) != strings.Trim(line, " \t\r\n"):
+		return fmt.Errorf("line %d begins or ends with a special space, such as a no-break space: remove the space, or put quotes around its word", number)
 	}
-	return trimmed, err
+	return nil
 }
 
 func (r *txnReader) readList(add func(line string) error) error {

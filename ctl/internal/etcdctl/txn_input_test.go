@@ -43,6 +43,7 @@ var refusedTxns = map[string]string{
 	"\ndel k --prefix --from-key\n\n":         "only one of them",
 	"\n\x00p\x00u\x00t\x00\n\x00\n\x00\n\x00": "line 2 has a NUL byte",
 	"\xff\xfe\n\x00\x3d\xd8\n\x00":            "line 2: the text starts in UTF-16",
+	"\rput k v\r\r\r":                         "end with CR alone",
 	"\ndelete k\n\n\n":                        "get, put or del",
 	"\nput k v\n\n":                           "after 2 of 3",
 	"":                                        "after 0 of 3",
