@@ -359,9 +359,3 @@ results-page: ## generate the results in docs/lab/benchmarks.md and README.md fr
 
 proto: ## generate the Go code of the lock and election services
 	cd internal/tools && $(GO) run ./protogen ../../server/api/v3lockpb ../../server/api/v3electionpb
-
-# Former names.
-peers: etcd-tools
-pages: test-browser
-secure: torture-tls
-sim-profile: profile

@@ -31,9 +31,6 @@ func pagesOf(files []manual.File) map[string]string {
 			_, text, _ = strings.Cut(text, "\n") // the template has the heading
 			text = "---\ntemplate: home.html\ntitle: Holdfast\n---\n" + text
 		}
-		if strings.HasPrefix(text, "This page has moved to ") {
-			text = unsearched + text
-		}
 		pages[sitePath(f.Path)] = text
 	}
 	return pages

@@ -30,14 +30,13 @@ func TestForGenerator(t *testing.T) {
 func TestSourcesAndFoldersGetPages(t *testing.T) {
 	pages := pagesOf([]manual.File{
 		{Path: ".github/ci.yml", Content: []byte("on: push\n")},
-		{Path: "docs/a.md", Content: []byte("[1](../raft) [2](../.github/ci.yml) [3](old.md#x) [4](../sim/)\n")},
-		{Path: "docs/old.md", Content: []byte("This page has moved to [a.md](a.md).\n")},
+		{Path: "docs/a.md", Content: []byte("[1](../raft) [2](../.github/ci.yml) [3](b.md#x) [4](../sim/)\n")},
+		{Path: "docs/b.md"},
 		{Path: "raft/node.go", Content: []byte("// ```\n")},
 		{Path: "sim/README.md"},
 	})
 	for page, want := range map[string]string{
-		"docs/a.md":            "[1](../raft/index.md) [2](../dot-github/ci.yml.md) [3](../docs/old.md#x) [4](../sim/README.md)\n",
-		"docs/old.md":          unsearched,
+		"docs/a.md":            "[1](../raft/index.md) [2](../dot-github/ci.yml.md) [3](../docs/b.md#x) [4](../sim/README.md)\n",
 		"dot-github/ci.yml":    "on: push\n",
 		"dot-github/ci.yml.md": "[The plain file](ci.yml)\n\n```yml\non: push\n```\n",
 		"raft/index.md":        "- [`node.go`](../raft/node.go.md)\n",
@@ -62,12 +61,8 @@ func TestNavigationHasEachPageOnce(t *testing.T) {
 		if !f.IsPage() || !strings.HasPrefix(f.Path, "docs/") {
 			continue
 		}
-		want := 1
-		if strings.HasPrefix(string(f.Content), "This page has moved") {
-			want = 0
-		}
-		if got := strings.Count(string(nav), `"`+f.Path+`"`); got != want {
-			t.Errorf("the navigation has %s %d times, want %d: begin one item or row of an index with the page's link", f.Path, got, want)
+		if got := strings.Count(string(nav), `"`+f.Path+`"`); got != 1 {
+			t.Errorf("the navigation has %s %d times, want 1: begin one item or row of an index with the page's link", f.Path, got)
 		}
 	}
 }

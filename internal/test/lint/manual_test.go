@@ -51,7 +51,7 @@ func TestLinksNameSections(t *testing.T) {
 // TestIndexListsEveryPage checks that docs/reference and docs/lab list their own pages, and docs/README.md all others.
 func TestIndexListsEveryPage(t *testing.T) {
 	for _, file := range readTree(t).files {
-		if !strings.HasPrefix(file, "docs/") || path.Ext(file) != ".md" || file == "docs/README.md" || movedTo(readProject(t, file)) != "" {
+		if !strings.HasPrefix(file, "docs/") || path.Ext(file) != ".md" || file == "docs/README.md" {
 			continue
 		}
 		folder := path.Dir(file)
@@ -64,41 +64,16 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-var pointerPage = regexp.MustCompile(`^This page has moved to \[.*\]\((.*)\)\.\n$`)
-
-// movedTo returns the target of a page that only points to its new place, or "" for any other page.
-func movedTo(page string) string {
-	if m := pointerPage.FindStringSubmatch(page); m != nil {
-		return m[1]
-	}
-	return ""
-}
-
-// TestEveryLinkHasTarget checks that relative links lead to a file, and that only releases rely on the pointer pages.
+// TestEveryLinkHasTarget checks that relative links lead to a file.
 func TestEveryLinkHasTarget(t *testing.T) {
-	files := readTree(t).files
-	pointers := slices.DeleteFunc(slices.Clone(files), func(file string) bool {
-		return path.Ext(file) != ".md" || movedTo(readProject(t, file)) == ""
-	})
-	for _, file := range files {
-		if !isSource(file) || strings.HasPrefix(file, "internal/test/lint/") {
+	for _, file := range readTree(t).files {
+		if path.Ext(file) != ".md" || !isSource(file) || strings.HasPrefix(file, "internal/test/lint/") {
 			continue
 		}
-		text := readProject(t, file)
-		for _, pointer := range pointers {
-			if strings.Contains(text, pointer) {
-				t.Errorf("%s names %s, which has moved; use the new path", file, pointer)
-			}
-		}
-		if path.Ext(file) != ".md" {
-			continue
-		}
-		for _, m := range link.FindAllStringSubmatch(fenced.ReplaceAllString(text, ""), -1) {
+		for _, m := range link.FindAllStringSubmatch(fenced.ReplaceAllString(readProject(t, file), ""), -1) {
 			target := path.Join(path.Dir(file), m[1])
 			if _, err := os.Stat("../../../" + target); err != nil && !strings.Contains(m[1], "://") {
 				t.Errorf("%s links to %s, which doesn't exist", file, target)
-			} else if slices.Contains(pointers, target) {
-				t.Errorf("%s links to %s, which has moved; use the new path", file, target)
 			}
 		}
 	}
