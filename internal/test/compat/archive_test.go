@@ -66,7 +66,13 @@ func unpack(archive, dir string) error {
 		if err != nil {
 			return err
 		}
-		if err := unpackFile(files, filepath.Join(dir, filepath.FromSlash(header.Name)), header.Size); err != nil {
+		path := filepath.Join(dir, filepath.FromSlash(header.Name))
+		if header.Typeflag == tar.TypeDir {
+			err = os.MkdirAll(path, 0o700)
+		} else {
+			err = unpackFile(files, path, header.Size)
+		}
+		if err != nil {
 			return err
 		}
 	}
