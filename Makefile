@@ -193,7 +193,7 @@ auth-fuzz: ## a million random requests under random permissions (minutes)
 examples: ## the example programs and the manual's commands in all languages (needs Maven, Node, Python, jq)
 	$(GO) test -p 1 -count=1 -timeout 30m -v ./internal/test/examples ./internal/test/docs -languages go,curl,python,node,java
 
-scripts: ## the released manuals' commands in pipes, loops, terminals and so on, compared with the last two releases (needs Linux); SCRIPTS_ARGS='-run watch -v'
+scripts: ## the released manual's commands in pipes, loops, terminals and so on, compared with the last release (needs Linux); SCRIPTS_ARGS='-run watch -v'
 	$(GO) run ./internal/test/scripts $(SCRIPTS_ARGS)
 
 typecheck: ## type-check all packages for Windows, 32-bit ARM and macOS (seconds)

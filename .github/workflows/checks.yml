@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the compatibility tests build the releases
+          fetch-depth: 0 # the compatibility tests build the last release
       - uses: actions/setup-go@v7
         with:
           go-version: "1.26"

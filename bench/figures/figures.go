@@ -134,7 +134,7 @@ var figures = []figure{
 		// Exit code 1 means that Holdfast missed a target. The table publishes those misses.
 		name: "bystanders", page: "internal/test/bystanders/README.md", takes: "15 min", needs: idle + ", 10 GiB of memory", disk: os.TempDir(),
 		command: `go build -o "$OUT/bystanders" ./internal/test/bystanders
-			"$OUT/bystanders" -server holdfast,previous,older,etcd -o markdown || [ $? = 1 ]`,
+			"$OUT/bystanders" -server holdfast,previous,etcd -o markdown || [ $? = 1 ]`,
 		blocks: []renderer{bystandersTable},
 	}, {
 		name: "differential", page: "docs/lab/benchmarks.md", takes: "15 min",

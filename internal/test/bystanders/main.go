@@ -1,8 +1,8 @@
 // Command bystanders measures what one busy client costs the other clients of a real three-member cluster, on Holdfast,
-// its releases and etcd. It fails if Holdfast misses a target. README.md has the method, the targets
+// its last release and etcd. It fails if Holdfast misses a target. README.md has the method, the targets
 // and the results. The program needs an idle machine.
 //
-//	make bystanders BYSTANDERS_ARGS='-run large-puts -server holdfast,previous,older -busy-at follower -v'
+//	make bystanders BYSTANDERS_ARGS='-run large-puts -server holdfast,previous -busy-at follower -v'
 //
 // Binaries that the flags name should all be built in the same way, because the verdict compares their throughput.
 //
@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
-var servers = []string{runner.Holdfast, runner.Previous, runner.Older, runner.Etcd}
+var servers = []string{runner.Holdfast, runner.Previous, runner.Etcd}
 
 // settings are the flags that runner doesn't have.
 type settings struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
-var serverTitles = map[string]string{runner.Holdfast: "Holdfast", runner.Previous: "previous release", runner.Older: "older release", runner.Etcd: "etcd"}
+var serverTitles = map[string]string{runner.Holdfast: "Holdfast", runner.Previous: "previous release", runner.Etcd: "etcd"}
 
 func ms(d time.Duration) string { return fmt.Sprint(d.Round(time.Millisecond).Milliseconds()) }
 

@@ -79,17 +79,17 @@ func judge(outcomes map[string]*outcome) (misses []string) {
 	if o.Busy.Unit != "" && o.Busy.PerSecond == 0 {
 		misses = append(misses, "the busy client made no progress")
 	}
-	previous, older := measured(outcomes[runner.Previous]), measured(outcomes[runner.Older])
-	if previous != nil && o.Busy.PerSecond < keptThroughput*previous.Busy.PerSecond {
+	previous := measured(outcomes[runner.Previous])
+	if previous == nil {
+		return misses
+	}
+	if o.Busy.PerSecond < keptThroughput*previous.Busy.PerSecond {
 		misses = append(misses, fmt.Sprintf("the busy client has %.0f %% of the previous release's throughput", 100*o.Busy.PerSecond/previous.Busy.PerSecond))
 	}
-	if release := cmp.Or(older, previous); release != nil {
-		before := release.Busy.Shared
-		misses = append(misses, o.Busy.Shared.misses(before.LeaseLost, func(kind int) (time.Duration, bool) {
-			return allowance + 2*before.Latencies[kind].P90, before.Latencies[kind].failsOrNearly()
-		})...)
-	}
-	return misses
+	before := previous.Busy.Shared
+	return append(misses, o.Busy.Shared.misses(before.LeaseLost, func(kind int) (time.Duration, bool) {
+		return allowance + 2*before.Latencies[kind].P90, before.Latencies[kind].failsOrNearly()
+	})...)
 }
 
 // failsOrNearly reports whether a request has failed, or has come within the allowance of its timeout. A request that waits

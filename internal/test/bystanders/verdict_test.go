@@ -21,30 +21,31 @@ func TestJudge(t *testing.T) {
 	shared := func(o *outcome) *latency { return &o.Busy.Shared.Latencies[0] }
 	for _, c := range []struct {
 		name   string
-		change func(current, previous, older *outcome)
+		change func(current, previous *outcome)
 		miss   string // "" for none
 	}{
-		{"at the bound", func(_, _, _ *outcome) {}, ""},
-		{"above the bound", func(o, _, _ *outcome) { o.Own[0].Latencies[0].P90++ }, "leader: put: p90"},
-		{"error", func(o, _, _ *outcome) { o.Own[0].Latencies[0].Errors = 1 }, "leader: put: 1 failed"},
-		{"lost lease", func(o, _, _ *outcome) { o.Own[0].LeaseLost = true }, "leader: the lease was lost"},
-		{"abandoned trial", func(o, _, _ *outcome) { o.Error = "timed out" }, "timed out"},
-		{"slow release", func(_, p, _ *outcome) { p.Own[0].LeaseLost = true }, ""},
-		{"enough throughput", func(o, _, _ *outcome) { o.Busy.PerSecond, o.Busy.Errors = 80, 5 }, ""},
-		{"low throughput", func(o, _, _ *outcome) { o.Busy.PerSecond = 79 }, "79 %"},
-		{"no progress", func(o, p, _ *outcome) { o.Busy.PerSecond, p.Busy.PerSecond = 0, 0 }, "no progress"},
-		{"shared, within the noise", func(o, _, _ *outcome) { shared(o).P90 = 2100 * time.Millisecond }, ""},
-		{"shared, slow as the previous release", func(o, p, _ *outcome) { shared(o).P90, shared(p).P90 = time.Minute, time.Minute }, "same connection: put: p90"},
-		{"shared, without the older release", func(o, _, old *outcome) { shared(o).P90, *old = time.Minute, outcome{Error: "timed out"} }, "above 2100 ms"},
-		{"shared, new error", func(o, _, _ *outcome) { shared(o).Errors = 1 }, "same connection: put: 1 failed"},
-		{"shared, old error", func(o, _, old *outcome) { shared(o).Errors, shared(old).Errors = 2, 1 }, ""},
-		{"shared, old request near its timeout", func(o, _, old *outcome) { shared(o).Errors, shared(old).Max = 1, 4900*time.Millisecond }, ""},
-		{"shared, old request in time", func(o, _, old *outcome) { shared(o).Errors, shared(old).Max = 1, 4899*time.Millisecond }, "1 failed"},
-		{"shared, lost lease", func(o, _, _ *outcome) { o.Busy.Shared.LeaseLost = true }, "same connection: the lease was lost"},
+		{"at the bound", func(_, _ *outcome) {}, ""},
+		{"above the bound", func(o, _ *outcome) { o.Own[0].Latencies[0].P90++ }, "leader: put: p90"},
+		{"error", func(o, _ *outcome) { o.Own[0].Latencies[0].Errors = 1 }, "leader: put: 1 failed"},
+		{"lost lease", func(o, _ *outcome) { o.Own[0].LeaseLost = true }, "leader: the lease was lost"},
+		{"abandoned trial", func(o, _ *outcome) { o.Error = "timed out" }, "timed out"},
+		{"slow release", func(_, p *outcome) { p.Own[0].LeaseLost = true }, ""},
+		{"enough throughput", func(o, _ *outcome) { o.Busy.PerSecond, o.Busy.Errors = 80, 5 }, ""},
+		{"low throughput", func(o, _ *outcome) { o.Busy.PerSecond = 79 }, "79 %"},
+		{"no progress", func(o, p *outcome) { o.Busy.PerSecond, p.Busy.PerSecond = 0, 0 }, "no progress"},
+		{"shared, within the noise", func(o, _ *outcome) { shared(o).P90 = 2100 * time.Millisecond }, ""},
+		{"shared, slow", func(o, _ *outcome) { shared(o).P90 = time.Minute }, "above 2100 ms"},
+		{"shared, slow as the release", func(o, p *outcome) { shared(o).P90, shared(p).P90 = time.Minute, time.Minute }, ""},
+		{"shared, without the release", func(o, p *outcome) { shared(o).P90, *p = time.Minute, outcome{Error: "timed out"} }, ""},
+		{"shared, new error", func(o, _ *outcome) { shared(o).Errors = 1 }, "same connection: put: 1 failed"},
+		{"shared, old error", func(o, p *outcome) { shared(o).Errors, shared(p).Errors = 2, 1 }, ""},
+		{"shared, old request near its timeout", func(o, p *outcome) { shared(o).Errors, shared(p).Max = 1, 4900*time.Millisecond }, ""},
+		{"shared, old request in time", func(o, p *outcome) { shared(o).Errors, shared(p).Max = 1, 4899*time.Millisecond }, "1 failed"},
+		{"shared, lost lease", func(o, _ *outcome) { o.Busy.Shared.LeaseLost = true }, "same connection: the lease was lost"},
 	} {
-		current, previous, older := atTheBound(), atTheBound(), atTheBound()
-		c.change(current, previous, older)
-		misses := judge(map[string]*outcome{runner.Holdfast: current, runner.Previous: previous, runner.Older: older})
+		current, previous := atTheBound(), atTheBound()
+		c.change(current, previous)
+		misses := judge(map[string]*outcome{runner.Holdfast: current, runner.Previous: previous})
 		if len(misses) != min(len(c.miss), 1) || !strings.Contains(strings.Join(misses, ""), c.miss) {
 			t.Errorf("%s: got %q, want %q", c.name, misses, c.miss)
 		}

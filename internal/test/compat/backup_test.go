@@ -25,6 +25,7 @@ func TestArchivesOfReleases(t *testing.T) {
 		{"1ffe4fa5", "31081054822992", keysOf1ffe4fa5},
 		{"af90b8d3", "31081054822998", keysOfaf90b8d3},
 		{"0c0cedc7", "31081054823004", keysOf0c0cedc7},
+		{"2df0863d", "31081054823009", keysOf2df0863d},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			name, dir := filepath.Join("testdata", "archives", c.commit), t.TempDir()
@@ -59,6 +60,7 @@ func TestDataUpgradedByReleases(t *testing.T) {
 		{"1ffe4fa5", 31081054822992, 4013569723, keysOf1ffe4fa5},
 		{"af90b8d3", 31081054822998, 4070917887, keysOfaf90b8d3},
 		{"0c0cedc7", 31081054823004, 1997103420, keysOf0c0cedc7},
+		{"2df0863d", 31081054823009, 2037659174, keysOf2df0863d},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			member := newMember(t)
@@ -74,6 +76,36 @@ func TestDataUpgradedByReleases(t *testing.T) {
 	}
 }
 
+// TestRestoredByRelease continues a cluster that release 0.3 restored. That release counted
+// microseconds, so its revisions are far ahead of today's clock reading.
+func TestRestoredByRelease(t *testing.T) {
+	t.Parallel()
+	const storedRevision, storedKeys = 31081054822968, 306
+	member, backup := newMember(t), filepath.Join(t.TempDir(), "backup.db")
+	must(t, unpack(filepath.Join("testdata", "data", "916dbc68-restored.tar.zst"), member.DataDir))
+	seen := int64(storedRevision)
+	serve := func() {
+		t.Helper()
+		start(t, member)
+		client := connect(t, member.ClientURL, "root", "rootpw")
+		put, err := client.Put(t.Context(), "txn/a", "changed")
+		must(t, err)
+		all, err := client.Get(t.Context(), "", clientv3.WithPrefix(), clientv3.WithCountOnly())
+		must(t, err)
+		if put.Header.Revision <= seen || all.Count != storedKeys {
+			t.Fatalf("%d keys at revision %d, after revision %d", all.Count, put.Header.Revision, seen)
+		}
+		seen = put.Header.Revision
+		stop(t, member)
+	}
+	run(t, nil, "salvage", member.DataDir, backup)
+	serve()
+	for range 2 {
+		run(t, nil, "restore", backup, "--data-dir", member.DataDir, "--name=n1", "--initial-advertise-peer-urls="+advertised)
+		serve()
+	}
+}
+
 // numberedKeys summarizes the keys under "keys/".
 type numberedKeys struct {
 	count        int
@@ -86,6 +118,7 @@ var (
 	keysOf1ffe4fa5 = numberedKeys{295, "0.7-c", "0.7"}
 	keysOfaf90b8d3 = numberedKeys{294, "0.8-c", "0.8"}
 	keysOf0c0cedc7 = numberedKeys{293, "0.9-c", "0.9"}
+	keysOf2df0863d = numberedKeys{293, "0.10-c", "0.10"}
 )
 
 func wantNumberedKeys(t *testing.T, member *proc.Member, want numberedKeys) {

@@ -18,27 +18,18 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 )
 
-// settle is how long a test watches for something that must not happen: two election timeouts.
-const settle = 2 * time.Second
+// attemptLimit bounds one attempt of a request: two election timeouts.
+const attemptLimit = 2 * time.Second
 
-// The first two releases predate lineages. An upgrade from any later release is reversible.
-var withoutLineages, reversible = proc.Releases[:2], proc.Releases[2:]
-
-// forEachRelease runs a test on a three-member cluster of each released binary.
-func forEachRelease(t *testing.T, commits []string, test func(t *testing.T, cluster *proc.Cluster, binary string)) {
-	t.Parallel()
-	for _, commit := range commits {
-		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
-			binary := releasedBinary(t, commit)
-			test(t, proc.StartForTest(t, proc.Options{Binary: binary, Members: 3}), binary)
-		})
-	}
+// startReleasedCluster starts three members of the last release.
+func startReleasedCluster(t *testing.T) *proc.Cluster {
+	t.Helper()
+	return proc.StartForTest(t, proc.Options{Binary: releasedBinary(t), Members: 3})
 }
 
-func releasedBinary(t *testing.T, commit string) string {
+func releasedBinary(t *testing.T) string {
 	t.Helper()
-	binary, err := proc.Released(t.Context(), commit)
+	binary, err := proc.Released(t.Context(), proc.Releases[0])
 	if errors.Is(err, proc.ErrNoCommit) {
 		t.Skip(err)
 	}
@@ -57,7 +48,7 @@ func must(t *testing.T, err error) {
 func eventually(t *testing.T, try func(context.Context) error) {
 	t.Helper()
 	poll.Within(t, poll.Limit, func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), settle)
+		ctx, cancel := context.WithTimeout(t.Context(), attemptLimit)
 		defer cancel()
 		return try(ctx)
 	})
@@ -71,9 +62,9 @@ func restartWith(t *testing.T, member *proc.Member, binary string) {
 }
 
 // lineageOf returns the lineage that a member reports, or 0.
-func lineageOf(t *testing.T, member *proc.Member) uint64 {
+func lineageOf(t *testing.T, member *proc.Member, user string) uint64 {
 	t.Helper()
-	client := pb.NewMaintenanceClient(connect(t, member.ClientURL, "", "").ActiveConnection())
+	client := pb.NewMaintenanceClient(connect(t, member.ClientURL, user, passwords[user]).ActiveConnection())
 	var header metadata.MD
 	eventually(t, func(ctx context.Context) error {
 		_, err := client.Status(ctx, &pb.StatusRequest{}, grpc.Header(&header))
@@ -82,19 +73,24 @@ func lineageOf(t *testing.T, member *proc.Member) uint64 {
 	return api.LineageOf(header)
 }
 
-// keepWriting writes numbered keys through all members until the returned function is called,
-// which returns the number of acknowledged keys. A failed put is retried on the next member.
-func keepWriting(t *testing.T, cluster *proc.Cluster, prefix string) (finish func() int) {
-	var clients []*clientv3.Client
+// connectAll returns a client of each member.
+func connectAll(t *testing.T, cluster *proc.Cluster) (clients []*clientv3.Client) {
 	for _, url := range cluster.Endpoints() {
 		clients = append(clients, connect(t, url, "", ""))
 	}
+	return clients
+}
+
+// keepWriting writes numbered keys through all members until the returned function is called,
+// which returns the number of acknowledged keys. A failed put is retried on the next member.
+func keepWriting(t *testing.T, cluster *proc.Cluster, prefix string) (finish func() int) {
+	clients := connectAll(t, cluster)
 	ctx, cancel := context.WithCancel(t.Context())
 	var writer sync.WaitGroup
 	acknowledged := 0
 	writer.Go(func() {
 		for turn := 0; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
-			attempt, cancel := context.WithTimeout(ctx, settle/4)
+			attempt, cancel := context.WithTimeout(ctx, attemptLimit/4)
 			if _, err := clients[turn%len(clients)].Put(attempt, numberedKey(prefix, acknowledged), "v"); err == nil {
 				acknowledged++
 			} else {

@@ -24,47 +24,53 @@ var release = flag.String("release", "", "write a data directory under this name
 // advertised is the peer URL in the data: a member's identity derives from it. Nothing dials it.
 const advertised = "http://127.0.0.1:1"
 
+// storedReleases lists the commits of all releases, oldest first. The files of each release must open in every build.
+var storedReleases = []string{
+	"7d82ccf", "7399a92", "916dbc68", "406f07d2", "302dcab5", "75b31be2", "1ffe4fa5", "af90b8d3", "0c0cedc7", "2df0863d",
+}
+
 // TestDataOfReleases opens data directories that releases have written, and wants all that is in them: at the first
-// start, and at a second one, which reads what today's server has written at the first. A release
-// with a reversible upgrade must then find the same.
+// start, and at a second one, which reads what today's server has written at the first. The last release
+// must then find the same in its own directory.
 func TestDataOfReleases(t *testing.T) {
 	t.Parallel()
-	for _, commit := range proc.Releases {
-		name := filepath.Join("testdata", "data", commit)
+	for _, commit := range storedReleases {
 		t.Run(commit, func(t *testing.T) {
-			want, err := os.ReadFile(name + ".txt")
-			if err != nil {
-				t.Fatal(err)
+			name, member := filepath.Join("testdata", "data", commit), newMember(t)
+			must(t, unpack(name+".tar.zst", member.DataDir))
+			starts := []string{"first", "second"}
+			if slices.Contains(proc.Releases, commit) {
+				starts = append(starts, "rollback")
 			}
-			member := newMember(t)
-			if err := unpack(name+".tar.zst", member.DataDir); err != nil {
-				t.Fatal(err)
-			}
-			times := []string{"first", "second"}
-			if slices.Contains(reversible, commit) {
-				times = append(times, "rollback")
-			}
-			for _, time := range times {
-				if time == "rollback" {
-					member.SetBinary(releasedBinary(t, commit))
+			for _, which := range starts {
+				if which == "rollback" {
+					member.SetBinary(releasedBinary(t))
 				}
 				start(t, member)
-				awaitLogin(t, member.ClientURL)
-				// The hash at the compacted revision changes when the replayed compaction ends in the background.
-				poll.Within(t, poll.Limit, func() error {
-					var options cmp.Options
-					if time != "first" {
-						options = ignoreLostCompactionHash(t, member.ClientURL, string(want))
-					}
-					if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(describe(t, member.ClientURL), "\n"), options); diff != "" {
-						return fmt.Errorf("%s start: the release had (-), today's server has (+)\n%s", time, diff)
-					}
-					return nil
-				})
+				wantDescribed(t, member, name+".txt", which)
 				stop(t, member)
 			}
 		})
 	}
+}
+
+// wantDescribed compares a member's contents with the description in a file. which names the start.
+func wantDescribed(t *testing.T, member *proc.Member, file, which string) {
+	t.Helper()
+	want, err := os.ReadFile(file)
+	must(t, err)
+	awaitLogin(t, member.ClientURL)
+	// The hash at the compacted revision changes when the replayed compaction ends in the background.
+	poll.Within(t, poll.Limit, func() error {
+		var options cmp.Options
+		if which != "first" {
+			options = ignoreLostCompactionHash(t, member.ClientURL, string(want))
+		}
+		if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(describe(t, member.ClientURL), "\n"), options); diff != "" {
+			return fmt.Errorf("%s, %s start: the release had (-), today's server has (+)\n%s", member.Name, which, diff)
+		}
+		return nil
+	})
 }
 
 // awaitLogin waits until a login succeeds. A start replays and hashes up to 700 MiB in the background, which can
@@ -106,7 +112,7 @@ func TestWriteData(t *testing.T) {
 	}
 	member := newMember(t)
 	start(t, member)
-	fill(t, member)
+	fill(t, member, func(c *clientv3.Client) { growLog(t, c, member.DataDir) })
 	text := describe(t, member.ClientURL)
 	if err := member.Kill(); err != nil { // the next release must also recover the WAL's tail
 		t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,42 +14,76 @@ import (
 
 const module = "github.com/holdfast-db/holdfast"
 
-// excepted are changes that apidiff counts as incompatible and that break no program, each with the reason.
-var excepted = map[string]string{
-	`./server/api.Version: value changed from "3.7.1" to "3.7.5"`: "it says which etcd's API is served",
-	`./server/api.Version: value changed from "3.7.4" to "3.7.5"`: "it says which etcd's API is served",
+// intendedChanges lists by package the only names that may differ from the last release. That release's manual shows none
+// of the removed names.
+var intendedChanges = map[string]string{
+	"mvcc": "(*Store).BytesInUse (*View).BytesInUse",
+	"raft": "Boot PeerReport.LacksPriorities PeerReport.ReadsUnsynced",
+	"server": `Config TLS
+		CheckGates CheckURLs ClusterID GateHelp MachineAddress MemberID NewMemberID TickMS
+		ArchivePoint CheckData DamagedPlace DataCheck DataDirs DataMends DataNeedsCluster DataNeedsOperator DataStarts
+		DataVerdict ErrBadSnapshot ErrLoss ErrMissingWrites ErrRunning FindData Import ImportOptions ImportSnapshot Imported
+		LogCheck PlanRecovery Recover RecoverOptions RecoverWith Recovery RehearseImport RestoreSnapshot RestoreSnapshotWith
+		Restored Salvage SalvageOptions SalvageResult SetDataAside SnapshotCheck SnapshotSummary VerifySnapshot`,
+	"sim":           "What Who Plan.Faults Plan.NewerFaults",
+	"transport":     "Hello.ClaimsLocks Hello.ReadsUnsynced Hello.TakesAnswers",
+	"transport/tcp": "PeerStats.ClaimsLocks",
 }
 
-// TestExportedNamesStay compares with the released packages: a program that imports them must still compile.
+// TestExportedNamesStay compares the packages that library.md offers with the last release: a program that imports them
+// must still compile.
 func TestExportedNamesStay(t *testing.T) {
 	t.Parallel()
-	for _, commit := range proc.Releases {
-		t.Run(commit, func(t *testing.T) { compareExported(t, filepath.Join("testdata", "exported", commit+".zip")) })
+	offered := offeredPackages(t)
+	for _, change := range incompatible(t, filepath.Join("testdata", "exported", proc.Releases[0]+".zip"), "../../..", module) {
+		pkg, name := subjectOf(change)
+		intended := slices.Contains(strings.Fields(intendedChanges[pkg]), name)
+		if slices.Contains(offered, pkg) && !intended && !onlyAliased(change) {
+			t.Errorf("%s\n\tPrograms use this name as it was released. Restore the name, or add an upgrade step to "+
+				"docs/reference/releases.md and list the name in intendedChanges.", change)
+		}
 	}
 }
 
-func compareExported(t *testing.T, released string) {
-	for _, change := range incompatible(t, released, "../../..", module) {
-		if excepted[change] == "" {
-			t.Errorf("%s\n\tPrograms use this name as it was released. Keep it: an alias or a forwarding function, marked Deprecated, in deprecated.go of its package. "+
-				"A type stays declared in its package; fields and methods of interfaces stay as they are.", change)
+// offeredPackages returns the packages in the first column of library.md's table, such as "transport/tcp".
+func offeredPackages(t *testing.T) (packages []string) {
+	page, err := os.ReadFile("../../../docs/reference/library.md")
+	must(t, err)
+	table := section(string(page), "## Which package is for what", "\n## ")
+	for _, cell := range regexp.MustCompile(`(?m)^\|[^|]*`).FindAllString(table, -1) {
+		for _, quoted := range regexp.MustCompile("`(.*?)`").FindAllStringSubmatch(cell, -1) {
+			packages = append(packages, quoted[1])
 		}
 	}
+	if !slices.Contains(packages, "raft") || !slices.Contains(packages, "transport/tcp") {
+		t.Fatalf("the table of packages in library.md was read as %q", packages)
+	}
+	return packages
+}
+
+// subjectOf splits a line of apidiff, such as "./raft.(*Node).Tick: removed" or "package MODULE/raft: removed".
+func subjectOf(change string) (pkg, name string) {
+	subject, _, _ := strings.Cut(change, ": ")
+	subject = strings.TrimPrefix(subject, "package "+module+"/")
+	pkg, name, _ = strings.Cut(strings.TrimPrefix(subject, "./"), ".")
+	return pkg, name
+}
+
+// onlyAliased reports whether a declaration differs only in that server.Config has become an alias of settings.Config.
+// TestConfigFieldsStay compares that type's fields.
+func onlyAliased(change string) bool {
+	_, types, _ := strings.Cut(change, ": changed from ")
+	was, now, _ := strings.Cut(types, " to ")
+	return strings.Contains(was, "Config") && was == strings.ReplaceAll(now, "/server/settings.Config", "/server.Config")
 }
 
 // incompatible asks apidiff what programs could miss in the module in dir.
-func incompatible(t *testing.T, released, dir, module string) []string {
+func incompatible(t *testing.T, released, dir, module string) (changes []string) {
 	t.Helper()
 	released, err := filepath.Abs(released)
-	if err != nil {
-		t.Fatal(err)
-	}
-	aliases := declaredAliases(t, dir, module)
-	var changes []string
+	must(t, err)
 	for line := range strings.Lines(apidiff(t, dir, "-m", "-incompatible", released, module)) {
-		if change := strings.TrimSpace(strings.TrimPrefix(line, "- ")); !onlyRenamed(change, aliases) {
-			changes = append(changes, change)
-		}
+		changes = append(changes, strings.TrimSpace(strings.TrimPrefix(line, "- ")))
 	}
 	return changes
 }
@@ -80,8 +115,6 @@ func (Kept) Method() {}
 func (*Kept) Gone() {}
 type Moved struct{}
 type Away struct{}
-type Old struct{ Field int }
-func (Old) Method() {}
 func Removed() {}
 func Changed(int) {}
 func Renamed() {}
@@ -89,16 +122,13 @@ const Value = 1
 type Reader interface{ Read() int }`
 	releasedTwo = `package two
 import "example.com/m/one"
-type Holder struct { Field one.Old; Other one.Kept }
-func Use(one.Old, one.Kept) {}
-func Other(one.Old) {}`
+type Holder struct { Field one.Kept }
+func Use(one.Kept) {}
+func Other(one.Away) {}`
 	todayOne = `package one
 import "example.com/m/internal/inner"
 type Kept struct{ Name string; Added int; secret []int }
 func (Kept) Method() {}
-type New struct{ Field int }
-func (New) Method() {}
-type Old = New
 type Moved = inner.Moved
 func Changed(string) {}
 func Better() {}
@@ -107,8 +137,8 @@ const Value = 2
 type Reader interface{ Read() int; Write() }`
 	todayTwo = `package two
 import "example.com/m/one"
-type Holder struct { Field one.New; Other one.Kept }
-func Use(one.New, one.Kept) {}
+type Holder struct { Field one.Kept }
+func Use(one.Kept) {}
 func Other(one.Kept) {}`
 )
 
@@ -147,7 +177,7 @@ func TestBrokenNamesAreFound(t *testing.T) {
 		"./one.Reader.Write: added",
 		"./one.Removed: removed",
 		"./one.Value: value changed from 1 to 2",
-		"./two.Other: changed from func(example.com/m/one.Old) to func(example.com/m/one.Kept)",
+		"./two.Other: changed from func(example.com/m/one.Away) to func(example.com/m/one.Kept)",
 	}
 	if changes := incompatible(t, released, dir, "example.com/m"); !slices.Equal(changes, want) {
 		t.Errorf("found\n%s\nwant\n%s", strings.Join(changes, "\n"), strings.Join(want, "\n"))

@@ -17,10 +17,9 @@ import (
 // The passwords in the data.
 var passwords = map[string]string{"root": "root-password", "alice": "alice-password", "bob": "bob-password"}
 
-// fill gives a new member something of everything that is stored: two snapshots and a log that begins between them,
-// a history with a compaction, values that were deleted, empty or binary, leases, transactions, an alarm, users and
-// roles.
-func fill(t *testing.T, member *proc.Member) {
+// fill gives a new member something of everything that is stored: a history with a compaction, values that were deleted,
+// empty or binary, leases, transactions, an alarm, users and roles. It calls midway after the first keys and leases.
+func fill(t *testing.T, member *proc.Member, midway func(*clientv3.Client)) {
 	c, ctx := connect(t, member.ClientURL, "", ""), t.Context()
 	do := func(_ any, err error) {
 		t.Helper()
@@ -39,7 +38,7 @@ func fill(t *testing.T, member *proc.Member) {
 		do(c.Put(ctx, fmt.Sprintf("leased/%d", i), "until the lease ends", clientv3.WithLease(clientv3.LeaseID(1000+i))))
 	}
 	do(c.Delete(ctx, "keys/03"))
-	growLog(t, c, member.DataDir)
+	midway(c)
 
 	for i := range 5 { // two versions of some keys, above the compaction
 		do(c.Put(ctx, fmt.Sprintf("keys/%02d", i), "changed"))

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 	"github.com/holdfast-db/holdfast/sim"
 )
 
@@ -17,7 +16,7 @@ const scenarioDir = "../../../sim/scenarios"
 // and every file that is still unchanged.
 func TestScenariosOfReleases(t *testing.T) {
 	t.Parallel()
-	for _, commit := range proc.Releases {
+	for _, commit := range storedReleases {
 		dir := t.TempDir()
 		must(t, unpack(filepath.Join("testdata", "scenarios", commit+".tar.zst"), dir))
 		files, err := filepath.Glob(filepath.Join(dir, "*.txt"))

@@ -13,18 +13,18 @@ import (
 
 // Both releases of a mixed cluster accept each other's simple tokens, also after an upgrade and after a rollback.
 func TestTokensInMixedCluster(t *testing.T) {
-	forEachRelease(t, proc.Releases[len(proc.Releases)-1:], func(t *testing.T, cluster *proc.Cluster, released string) {
-		upgraded, old := cluster.Members[0], cluster.Members[1]
-		restartWith(t, upgraded, serverBinary)
-		for _, command := range [][]string{{"user", "add", "root:pw"}, {"user", "grant-role", "root", "root"}, {"auth", "enable"}} {
-			run(t, nil, append(command, "--endpoints", upgraded.ClientURL, "--command-timeout=1m")...)
-		}
-		tokens := []string{loginAt(t, upgraded), loginAt(t, old)}
-		expectAccepted(t, cluster, tokens)
-		restartWith(t, old, serverBinary)
-		restartWith(t, upgraded, released)
-		expectAccepted(t, cluster, tokens)
-	})
+	t.Parallel()
+	cluster := startReleasedCluster(t)
+	upgraded, old := cluster.Members[0], cluster.Members[1]
+	restartWith(t, upgraded, serverBinary)
+	for _, command := range [][]string{{"user", "add", "root:pw"}, {"user", "grant-role", "root", "root"}, {"auth", "enable"}} {
+		run(t, nil, append(command, "--endpoints", upgraded.ClientURL, "--command-timeout=1m")...)
+	}
+	tokens := []string{loginAt(t, upgraded), loginAt(t, old)}
+	expectAccepted(t, cluster, tokens)
+	restartWith(t, old, serverBinary)
+	restartWith(t, upgraded, releasedBinary(t))
+	expectAccepted(t, cluster, tokens)
 }
 
 func loginAt(t *testing.T, member *proc.Member) (token string) {

@@ -10,7 +10,7 @@ import (
 // Each copy ends and says who runs where; the members go on, and so do their clients.
 func TestCopiesBesideCluster(t *testing.T) {
 	t.Parallel()
-	runUnderLoad(t, serverBinary, "", func(u *underLoad) int {
+	runUnderLoad(t, "", func(u *underLoad) int {
 		for _, n := range all {
 			u.stop(n)
 			u.saveDisk(n)

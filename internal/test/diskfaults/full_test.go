@@ -34,7 +34,7 @@ func BenchmarkLeaderWithFullDisk(b *testing.B) {
 
 // fillLeadersDisk fills the disk of a leader under load, frees the disk again, and returns the finished load.
 func fillLeadersDisk(t testing.TB) *load {
-	return runUnderLoad(t, serverBinary, "control=disk.control", func(u *underLoad) int {
+	return runUnderLoad(t, "control=disk.control", func(u *underLoad) int {
 		u.chooseVictim()
 		leader := u.others[0]
 		control := filepath.Join(u.Member(leader).Dir, "disk.control")

@@ -25,11 +25,11 @@ type underLoad struct {
 	load *load
 }
 
-// runUnderLoad performs steps on a cluster of this binary, with this value of --test-disk. The steps return the member
+// runUnderLoad performs steps on a cluster with this value of --test-disk. The steps return the member
 // that had a fault. Each member must then have all acknowledged keys, and the faulty one must vote.
-func runUnderLoad(t testing.TB, binary, testDisk string, steps func(*underLoad) (faulty int)) *load {
+func runUnderLoad(t testing.TB, testDisk string, steps func(*underLoad) (faulty int)) *load {
 	u, trial, s := &underLoad{}, newTrial(t), holdfast()
-	trial.Bin.Holdfast, trial.Env = binary, []string{"HOLDFAST_ALLOW_TEST_DISK=yes"}
+	trial.Env = []string{"HOLDFAST_ALLOW_TEST_DISK=yes"}
 	s.flags = map[string]string{"test-disk": testDisk}
 	err := trial.Try(func() {
 		u.cluster = newCluster(trial, s)

@@ -46,8 +46,8 @@ type diskState struct {
 func (r *mixRound) begin() {
 	for i, n := range all {
 		if r.releases == allOld || r.releases == oneOld && i == r.old {
-			binary, err := proc.Released(r.Context, r.release())
-			r.Must("build a release", err)
+			binary, err := proc.Released(r.Context, proc.Releases[0])
+			r.Must("build the release", err)
 			r.Member(n).SetBinary(binary)
 		}
 	}

@@ -30,8 +30,7 @@ var fateNames = [...]string{
 	"is started with --force-new-cluster on the older copy, then without",
 }
 
-// releases says which members run a release at the beginning. All are of today in the end, for only then may
-// a member count on being taken in again.
+// releases says which members run the last release at the beginning. All members run this build in the end.
 type releases int
 
 const (
@@ -127,15 +126,12 @@ func (d *draw) fate(r *rand.Rand, i int) fate {
 	case d.site:
 		return []fate{older, older, older, emptied}[r.IntN(4)]
 	case d.releases == oneOld && i == d.old && one != runsOn:
-		return kept // the first release can't mend anything
+		return kept // the round tests this build's repairs, not those of the release
 	case d.releases == allOld && one == runsOn:
 		return kept
 	}
 	return one
 }
-
-// release is the commit of the round's released members.
-func (d *draw) release() string { return proc.Releases[d.seed%uint64(len(proc.Releases))] }
 
 func (d *draw) count(f fate) (n int) {
 	for _, m := range d.members {
@@ -163,9 +159,9 @@ func (d *draw) String() string {
 	var b strings.Builder
 	switch d.releases {
 	case oneOld:
-		fmt.Fprintf(&b, "n%d runs release %s and is upgraded last; ", d.old+1, d.release())
+		fmt.Fprintf(&b, "n%d runs release %s and is upgraded last; ", d.old+1, proc.Releases[0])
 	case allOld:
-		fmt.Fprintf(&b, "all members run release %s and are upgraded while down; ", d.release())
+		fmt.Fprintf(&b, "all members run release %s and are upgraded while down; ", proc.Releases[0])
 	}
 	if d.large {
 		b.WriteString("snapshots and a short log; ")

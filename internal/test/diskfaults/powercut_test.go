@@ -6,7 +6,7 @@ import "testing"
 // has a bad sector afterwards.
 func TestPowerCutWithDamagedDisk(t *testing.T) {
 	t.Parallel()
-	runUnderLoad(t, serverBinary, "powerloss", func(u *underLoad) int {
+	runUnderLoad(t, "powerloss", func(u *underLoad) int {
 		u.load.awaitWrites(50)
 		u.killAll()
 		u.zeroSector(2)

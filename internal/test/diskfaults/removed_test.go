@@ -11,7 +11,7 @@ import (
 // since its memory may hold the last copy. After a restart it rejoins as a voter.
 func TestDirectoryRemovedUnderLoad(t *testing.T) {
 	t.Parallel()
-	runUnderLoad(t, serverBinary, "", func(u *underLoad) int {
+	runUnderLoad(t, "", func(u *underLoad) int {
 		u.chooseVictim()
 		u.Must("remove the data", os.RemoveAll(u.Member(u.victim).DataDir))
 		u.fill(3*u.server.segmentBytes, u.others...) // the member would need new files for this much data

@@ -138,7 +138,7 @@ func rotateJWTKey(s *site, steps [][]step) {
 
 // rollBack installs the last release, so that the test ends with an upgrade from that release, and with data that it wrote.
 func rollBack(s *site, steps [][]step) {
-	released, err := proc.Released(s.t.Context(), proc.Releases[len(proc.Releases)-1])
+	released, err := proc.Released(s.t.Context(), proc.Releases[0])
 	if errors.Is(err, proc.ErrNoCommit) {
 		s.t.Skip("the earlier procedures have passed, but the upgrade can't run: ", err)
 	}

@@ -13,15 +13,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// oldRelease is the commit of release 0.7, the last whose WAL fills a small volume and whose units hold up a boot.
-const oldRelease = "1ffe4fa5"
-
 // providePrograms copies the agent, and the files that the parts need, into a new directory. It builds them in scratch.
 func providePrograms(ctx context.Context, root, scratch, dir string, o options) error {
 	builders := map[string]func() (string, error){
 		agent.Self:       func() (string, error) { return buildAgent(ctx, root, scratch) },
 		agent.Holdfast:   func() (string, error) { return proc.ServerUnderTest(ctx, scratch) },
-		agent.Old:        func() (string, error) { return proc.Released(ctx, oldRelease) },
 		agent.Etcd:       func() (string, error) { return proc.Peer(ctx, "etcd") },
 		agent.Package:    func() (string, error) { return buildPackage(ctx, root, filepath.Join(scratch, "packages")) },
 		agent.OldPackage: func() (string, error) { return oldPackage(ctx, root, scratch) },
@@ -68,15 +64,15 @@ func buildPackage(ctx context.Context, root, dir string) (string, error) {
 	return files[0], nil
 }
 
-// oldPackage returns the package of oldRelease, as that release's own sources build it.
+// oldPackage returns the package of the last release, as that release's own sources build it.
 func oldPackage(ctx context.Context, root, scratch string) (string, error) {
-	return proc.Cached("guest", "holdfast-"+oldRelease+".deb", func(out string) error {
+	return proc.Cached("guest", "holdfast-"+proc.Releases[0]+".deb", func(out string) error {
 		source := filepath.Join(scratch, "old-source")
 		if _, err := execute(ctx, "", "git", "clone", "--quiet", "--no-checkout", root, source); err != nil {
 			return err
 		}
-		if _, err := execute(ctx, source, "git", "checkout", "--quiet", oldRelease); err != nil {
-			return fmt.Errorf("%w\nrelease 0.7 is not in this clone; run git fetch --unshallow", err)
+		if _, err := execute(ctx, source, "git", "checkout", "--quiet", proc.Releases[0]); err != nil {
+			return fmt.Errorf("%w\nthe last release is not in this clone; run git fetch --unshallow", err)
 		}
 		path, err := buildPackage(ctx, source, filepath.Join(scratch, "old-packages"))
 		if err != nil {

@@ -104,7 +104,7 @@ var others = lane{
 		name: "e2e", about: "the remaining tests of real processes",
 		command: "{TEST} -count=1 -skip " + firstTier + " {e2e}",
 	}, {
-		name: "suites", about: "the suites of internal/test: releases, the manual, clients and so on",
+		name: "suites", about: "the suites of internal/test: compatibility, the manual, clients and so on",
 		command: "HOLDFAST_CLIENTS=available {TEST} -count=1 -p 3 {suites}",
 	}, {
 		name: "race-recovery", about: "the server's restarts and elections, with the race detector",
@@ -224,8 +224,8 @@ var (
 		onlyIf:  linux, skipped: "it needs Linux",
 	}
 	scripts = step{
-		name: "scripts", about: "a sample of the released manuals' commands in scripts",
+		name: "scripts", about: "a sample of the released manual's commands in scripts",
 		command: "{MAKE} scripts SCRIPTS_ARGS=-sample",
-		onlyIf:  linux + " && " + fullClone, skipped: "it needs Linux and a clone with the last two releases",
+		onlyIf:  linux + " && " + fullClone, skipped: "it needs Linux and a clone with the last release",
 	}
 )

@@ -33,11 +33,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// The servers. Previous is the last release of Holdfast, and Older is the release before Previous.
-const Holdfast, Etcd, Previous, Older = "holdfast", "etcd", "previous", "older"
+// The servers. Previous is the last release of Holdfast.
+const Holdfast, Etcd, Previous = "holdfast", "etcd", "previous"
 
 // Programs are the absolute paths of the binaries.
-type Programs struct{ Holdfast, Previous, Older, Etcd, Etcdctl, Etcdutl string }
+type Programs struct{ Holdfast, Previous, Etcd, Etcdctl, Etcdutl string }
 
 // Suite is a command that runs named cases.
 type Suite struct {
@@ -47,8 +47,8 @@ type Suite struct {
 	Parallel  int  // the default of -parallel
 	EtcdTools bool // trials of Holdfast need etcd, etcdctl and etcdutl too
 	Previous  bool // the previous release runs whenever both other servers do
-	Releases  bool // the servers are always Holdfast and its last two releases
-	// Timed marks a comparison of speed. Holdfast and its releases are then built with profile-guided optimization,
+	Releases  bool // the servers are always Holdfast and its last release
+	// Timed marks a comparison of speed. Holdfast and its release are then built with profile-guided optimization,
 	// -server takes any list of servers, and -o takes markdown.
 	Timed bool
 	Run   func(context.Context, Options) error
@@ -61,7 +61,6 @@ type Options struct {
 	servers  []string
 	holdfast string // "" to build this checkout
 	previous string // "" to build the last release
-	older    string // "" to build the release before the last
 	etcdDir  string // "" to build the pinned version
 	logs     string // "" to keep no logs
 	parallel int
@@ -90,10 +89,7 @@ func (s Suite) parseFlags() (o Options, err error) {
 	pattern := flag.String("run", "", "run only the "+s.Noun+"s whose names match this regular expression")
 	defaultServers, servers, formats := "both", "holdfast, etcd or both", "text or json"
 	if s.Timed {
-		defaultServers, servers, formats = "holdfast,previous,etcd", "a comma-separated list of holdfast, previous, older and etcd", "text, json or markdown"
-	}
-	if s.Timed || s.Releases {
-		flag.StringVar(&o.older, "older", "", "binary of the release before the previous release (default: build that release)")
+		defaultServers, servers, formats = "holdfast,previous,etcd", "a comma-separated list of holdfast, previous and etcd", "text, json or markdown"
 	}
 	var server string
 	if !s.Releases {
@@ -133,7 +129,7 @@ func (s Suite) parseFlags() (o Options, err error) {
 func (s Suite) parseServers(value string) []string {
 	switch {
 	case s.Releases:
-		return []string{Holdfast, Previous, Older}
+		return []string{Holdfast, Previous}
 	case value == "both" && s.Previous:
 		return []string{Holdfast, Etcd, Previous}
 	case value == "both":
@@ -143,7 +139,7 @@ func (s Suite) parseServers(value string) []string {
 	}
 	servers := strings.Split(value, ",")
 	for _, server := range servers {
-		if !slices.Contains([]string{Holdfast, Previous, Older, Etcd}, server) {
+		if !slices.Contains([]string{Holdfast, Previous, Etcd}, server) {
 			return nil
 		}
 	}
@@ -195,10 +191,7 @@ func (o Options) findPrograms(ctx context.Context, jobs []*Job, dir string) (bin
 		bin.Holdfast = find(o.holdfast, func() (string, error) { return current(ctx, dir) })
 	}
 	if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Previous }) {
-		bin.Previous = find(o.previous, func() (string, error) { return released(ctx, proc.Releases[len(proc.Releases)-1]) })
-	}
-	if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Older }) {
-		bin.Older = find(o.older, func() (string, error) { return released(ctx, proc.Releases[len(proc.Releases)-2]) })
+		bin.Previous = find(o.previous, func() (string, error) { return released(ctx, proc.Releases[0]) })
 	}
 	if o.suite.EtcdTools {
 		bin.Etcd, bin.Etcdctl, bin.Etcdutl = etcdTool("etcd"), etcdTool("etcdctl"), etcdTool("etcdutl")

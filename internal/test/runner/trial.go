@@ -92,7 +92,7 @@ func (t *Trial) Must(step string, err error) {
 
 // Binary returns the path of the trial's server.
 func (t *Trial) Binary() string {
-	return map[string]string{Holdfast: t.Bin.Holdfast, Previous: t.Bin.Previous, Older: t.Bin.Older, Etcd: t.Bin.Etcd}[t.Server]
+	return map[string]string{Holdfast: t.Bin.Holdfast, Previous: t.Bin.Previous, Etcd: t.Bin.Etcd}[t.Server]
 }
 
 func (t *Trial) provision() {

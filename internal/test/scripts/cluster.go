@@ -133,7 +133,7 @@ func (c *cluster) environment(dir string) []string {
 		"FREE1=" + free1, "FREE2=" + free2, fmt.Sprint("FREE_PORT=", c.freePort), fmt.Sprintf("lease=%x", leaseID),
 		"ETCD_LISTEN_CLIENT_URLS=http://" + free1, "ETCD_ADVERTISE_CLIENT_URLS=http://" + free1,
 		"ETCD_LISTEN_PEER_URLS=http://" + free2, "ETCD_INITIAL_ADVERTISE_PEER_URLS=http://" + free2,
-		"HOLDFAST_COMMAND_TIMEOUT=15s", "HOLDFAST_PASSWORD=" + password,
+		"EDITOR=./editor", "HOLDFAST_COMMAND_TIMEOUT=15s", "HOLDFAST_PASSWORD=" + password,
 	}
 	var endpoints []string
 	for i, n := range c.machines {

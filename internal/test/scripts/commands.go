@@ -12,11 +12,13 @@ var omitted = regexp.MustCompile(strings.Join([]string{
 	`holdfast (bench|crashtest|torture|explore|lab (grade|explore|trace)|sim (--|init|shrink|replay|sweep|search|operators))`,
 	// These examples need DNS, or a server that another example has started.
 	`example\.com|https://|--endpoints 127\.0\.0\.1:23790`,
+	// These examples need a cluster or a snapshot of etcd. internal/test/migration has their tests.
+	`holdfast migrate|/var/tmp/migration`,
 	// These examples listen on the cluster's addresses, or on fixed ports.
 	`holdfast serve --name|holdfast local($| --nodes [2-9]| -- )`,
 }, "|"))
 
-// furtherExamples returns the command lines that both releases support, but that their references lack. The programs
+// furtherExamples returns the command lines that the release supports, but that its reference lacks. The programs
 // that begin with "./" are functions in testdata/library.sh.
 func furtherExamples() (examples []example) {
 	lines := []string{
@@ -30,7 +32,7 @@ func furtherExamples() (examples []example) {
 		}
 	}
 	lines = append(lines, "holdfast watch config/pool -- ./daemon", "holdfast lock locks/a --kill-after 1s -- ./daemon")
-	// Below lock or elect in a script, this prompt waits forever with every release.
+	// Below lock or elect in a script, this prompt waits forever with any binary.
 	lines = append(lines, "holdfast watch config/pool -- ./ask timed")
 	lines = append(lines, "holdfast endpoint status", "holdfast endpoint status -w json", "holdfast endpoint health",
 		"holdfast endpoint hashkv", "holdfast defrag", "holdfast snapshot save saved.db", "holdfast snapshot status backup.db",
@@ -74,7 +76,7 @@ type rule struct {
 
 // rules must match every example, so that somebody has checked a new command for default addresses and paths.
 var rules = []rule{
-	{pattern: `holdfast (put|get|ls|del|kv|lock|elect|lease|alarm|user|role|auth)\b`},
+	{pattern: `holdfast (put|get|ls|del|edit|txn|env|kv|lock|elect|register|lease|alarm|user|role|auth)\b`},
 	{pattern: `holdfast (config|cert|version|history|sim|lab)\b`, traits: offline},
 	{pattern: `holdfast (serve|local|restore|archive|import|check|recover|salvage|set-aside|wal|snapshot (status|restore))\b`,
 		traits: offline | measures},
@@ -84,8 +86,8 @@ var rules = []rule{
 	{pattern: `holdfast (local|sim stories$|sim stories -o)`, traits: logs},
 	{pattern: `holdfast (doctor|get missing|user (add.* (ann|root)$|passwd))|(lock|elect).*(busy|daemon)|set-aside delete`, traits: fails},
 	{pattern: `put owner bob --if-revision 7`, traits: fails}, // the test's clusters have no such key, so the comparison fails
-	{pattern: `backup --follow|status --watch|elect.*--listen`, traits: ownMode},
-	{pattern: `\./ask`, traits: prompts},
+	{pattern: `backup --follow|status --watch|elect.*--listen|put b 2.*txn|register .*--ttl`, traits: ownMode},
+	{pattern: `\./ask|^holdfast txn`, traits: prompts},
 	{pattern: `^\./`, traits: ownScript},
 	{pattern: `^\./(watch_burst|add_learner)|watch.*--revision`, traits: alone},
 
@@ -95,6 +97,7 @@ var rules = []rule{
 	{pattern: `holdfast watch .*(greeting|/services/)`, traits: watches, until: changedValue},
 	{pattern: `holdfast watch .* -- |\./busy`, until: `child is ready`},
 	{pattern: `locks/a$|elections/a me$`, until: `/a/`},
+	{pattern: `register .*--ttl`, until: `registered services/`},
 	{pattern: `elect.*--listen`, until: `holder`},
 	{pattern: `lease keep-alive`, until: `(?i)ttl|renewed`},
 	{pattern: `status --watch`, until: `(?s)ENDPOINT.*(\n.+){3}\n`},
@@ -123,6 +126,7 @@ var rules = []rule{
 	{pattern: `elect.*--(leader|listen)`, prepare: `holdfast put elections/scheduler/$lease holder --lease $lease`},
 	{pattern: `lock.*--list`, prepare: `holdfast put locks/migration/$lease holder --lease $lease`},
 	{pattern: `(grant-role|grant-permission|role get).* writer`, prepare: `holdfast role add writer`},
+	{pattern: `env /shared/`, prepare: `holdfast put /shared/port 80`},
 	{pattern: `grant-role`, prepare: `holdfast user add app:secret`},
 	{pattern: `auth enable`, prepare: `holdfast user get root || holdfast user add root:secret`},
 	{pattern: `member promote`, traits: fails}, // only add_learner has a learner
@@ -136,7 +140,6 @@ type command struct {
 	prepare []string       // as in rule
 	until   *regexp.Regexp // as in rule; nil if the command exits by itself
 	varies  *regexp.Regexp // as in rule, or nil
-	recent  bool           // the older release lacks the example
 }
 
 func (t traits) has(some traits) bool { return t&some != 0 }

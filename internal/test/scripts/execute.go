@@ -97,8 +97,12 @@ func (e *execution) writeFiles() {
 		line = "exec " + line
 	}
 	t.Must("write the command", writeProgram(filepath.Join(e.dir, "command"), "#!/bin/sh\necho $$ >command.pid\n"+line+"\n"))
-	for _, m := range programs.FindAllStringSubmatch("./command_once "+line, -1) {
-		t.Must("link a program", os.Symlink(filepath.Join(t.Dir, "library"), filepath.Join(e.dir, m[1]+m[2])))
+	names := map[string]bool{"command_once": true, "editor": true}
+	for _, m := range programs.FindAllStringSubmatch(line, -1) {
+		names[m[1]+m[2]] = true
+	}
+	for name := range names {
+		t.Must("link a program", os.Symlink(filepath.Join(t.Dir, "library"), filepath.Join(e.dir, name)))
 	}
 }
 
@@ -197,9 +201,10 @@ func (e *execution) signalCommand(s syscall.Signal) {
 }
 
 var answers = map[*regexp.Regexp]string{
-	regexp.MustCompile(`(?im)(password[^:\n]*|answer): \r?$`): password,
-	regexp.MustCompile(`\[y/N\]`):                             "y",
-	regexp.MustCompile(`Type "delete"`):                       "delete",
+	regexp.MustCompile(`(?m)^(compares|\w+ requests .*):\r?$`): "", // the lists of txn
+	regexp.MustCompile(`(?im)(password[^:\n]*|answer): \r?$`):  password,
+	regexp.MustCompile(`\[y/N\]`):                              "y",
+	regexp.MustCompile(`Type "delete"`):                        "delete",
 }
 
 func (e *execution) answerPrompts() {

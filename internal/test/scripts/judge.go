@@ -23,17 +23,12 @@ func judge(c testCase, seen map[string]observation) (problems []string) {
 	if !worked && c.context == plain && c.state == healthy && !c.has(fails) {
 		problems = append(problems, fmt.Sprintf("the example doesn't work: %s: %.300q", exit, ours.stderr))
 	}
-	for _, server := range []string{runner.Older, runner.Previous} {
-		if theirs, ran := seen[server]; ran {
-			problems = append(problems, labeled(server, unlisted(listedFor(commits[server], c.name()), theirs.lines, ours.lines))...)
-		}
-	}
-	return problems
+	return append(problems, unlisted(listedFor(c.name()), seen[runner.Previous].lines, ours.lines)...)
 }
 
-func listedFor(release, name string) (listed []difference) {
+func listedFor(name string) (listed []difference) {
 	for _, d := range differences {
-		if slices.Contains(d.releases, release) && compiled(d.cases).MatchString(name) {
+		if compiled(d.cases).MatchString(name) {
 			listed = append(listed, d)
 		}
 	}
@@ -44,14 +39,12 @@ func listedFor(release, name string) (listed []difference) {
 // listed differences.
 func unlisted(listed []difference, was, now []string) []string {
 	lost, gained := without(was, now), without(now, was)
-	reordered := len(lost)+len(gained) == 0 && !slices.Equal(was, now)
+	if len(lost)+len(gained) == 0 && !slices.Equal(was, now) {
+		return []string{"has the same lines in another order"}
+	}
 	for _, d := range listed {
-		reordered = reordered && d.was != anything
 		lost = erase(lost, compiled(d.was))
 		gained = erase(gained, compiled(d.now))
-	}
-	if reordered {
-		return []string{"has the same lines in another order"}
 	}
 	return slices.Concat(labeled("-", without(lost, gained)), labeled("+", without(gained, lost)))
 }

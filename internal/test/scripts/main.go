@@ -1,5 +1,5 @@
 // Command scripts checks that users' scripts keep working. It runs command lines with the current build and with the
-// last two releases, and fails at any difference that differences.go doesn't list. It needs Linux, bash and the
+// last release, and fails at any difference that differences.go doesn't list. It needs Linux, bash and the
 // repository's history.
 //
 //	make scripts
@@ -7,7 +7,7 @@
 //
 // A case is named STATE/CONTEXT/COMMAND. README.md describes the cases and the comparison.
 //
-// manual.go reads the commands from the released manuals, and redirect.go confines them to the trial. commands.go,
+// manual.go reads the commands from the released manual, and redirect.go confines them to the trial. commands.go,
 // contexts.go and cluster.go have the three dimensions, which cases.go combines. execute.go runs a case, store.go
 // reads and resets the store, and observation.go makes the results comparable.
 package main
@@ -117,12 +117,9 @@ func (r report) write(w io.Writer) {
 func observeAll(ctx context.Context, o runner.Options, cases []testCase) (map[string]map[string]observation, error) {
 	var jobs []*runner.Job
 	for i, batch := range batches(cases) {
-		for _, server := range []string{runner.Holdfast, runner.Previous, runner.Older} {
-			known := slices.DeleteFunc(slices.Clone(batch), func(c testCase) bool { return server == runner.Older && c.recent })
-			if len(known) > 0 {
-				jobs = append(jobs, &runner.Job{Name: fmt.Sprint(batch[0].state, "-", i), Server: server,
-					Perform: func(t *runner.Trial) runner.Outcome { return perform(t, known) }})
-			}
+		for _, server := range []string{runner.Holdfast, runner.Previous} {
+			jobs = append(jobs, &runner.Job{Name: fmt.Sprint(batch[0].state, "-", i), Server: server,
+				Perform: func(t *runner.Trial) runner.Outcome { return perform(t, batch) }})
 		}
 	}
 	if err := o.Run(ctx, jobs); err != nil {

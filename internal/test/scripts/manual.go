@@ -7,35 +7,25 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/test/runner"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// commits are the releases with which the current build is compared.
-var commits = map[string]string{
-	runner.Previous: proc.Releases[len(proc.Releases)-1],
-	runner.Older:    proc.Releases[len(proc.Releases)-2],
-}
-
-// releasedCommands returns the commands of both releases. The manuals come from the history, so that a change can't
+// releasedCommands returns the commands of the last release. The manual comes from the history, so that a change can't
 // adapt an example to a new behavior.
 func releasedCommands() (commands []*command, err error) {
-	for _, server := range []string{runner.Older, runner.Previous} {
-		text, err := exec.Command("git", "show", commits[server]+":docs/reference/commands.md").Output()
+	text, err := exec.Command("git", "show", proc.Releases[0]+":docs/reference/commands.md").Output()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: %w; run git fetch --unshallow", proc.ErrNoCommit, proc.Releases[0], err)
+	}
+	for _, e := range append(parseManual(string(text)), furtherExamples()...) {
+		if omitted.MatchString(e.line) || slices.ContainsFunc(commands, func(c *command) bool { return c.line == e.line }) {
+			continue
+		}
+		c, err := newCommand(e)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %s: %w; run git fetch --unshallow", proc.ErrNoCommit, commits[server], err)
+			return nil, err
 		}
-		for _, e := range append(parseManual(string(text)), furtherExamples()...) {
-			if omitted.MatchString(e.line) || slices.ContainsFunc(commands, func(c *command) bool { return c.line == e.line }) {
-				continue
-			}
-			c, err := newCommand(e)
-			if err != nil {
-				return nil, err
-			}
-			c.recent = server == runner.Previous
-			commands = append(commands, c)
-		}
+		commands = append(commands, c)
 	}
 	return commands, nil
 }

@@ -22,7 +22,8 @@ var redirections = []struct {
 	{regexp.MustCompile(`10\.0\.0\.([1-3]):2380\b`), `$$PEER$1`},
 	{regexp.MustCompile(`10\.0\.0\.\d:2380\b`), `$$FREE2`},
 	{regexp.MustCompile(`127\.0\.0\.1:2381\b`), `$$CLIENT1`},
-	{regexp.MustCompile(`^(holdfast put \S+) 10\.0\.0\.1:80`), `$1 up`},
+	{regexp.MustCompile(`^(holdfast (?:put|register).* \S+) 10\.0\.0\.\d:(80|5432)\b`), `$1 up`},
+	{regexp.MustCompile(`^VISUAL='code `), `VISUAL='./editor `},
 	{regexp.MustCompile(`^holdfast restore \S+/archive`), `$0 --allow-fewer-members`},
 	{regexp.MustCompile(`--hosts \S+`), `--hosts first,second`},
 	{regexp.MustCompile(`^(holdfast (?:member|move-leader).*) n([1-3])\b`), `$1 $$NAME$2`},
@@ -32,7 +33,7 @@ var redirections = []struct {
 
 var (
 	// keyArgument matches the manual's keys that look like absolute paths.
-	keyArgument = regexp.MustCompile(`[ ']/(app|flags|services|registry)/|--prefix /$`)
+	keyArgument = regexp.MustCompile(`[ ']/(app|flags|services|registry|shared)/|--prefix /$`)
 	// outside matches an address, a domain, a path outside the working directory, or a change of user or machine.
 	outside = regexp.MustCompile(`\d+\.\d+\.\d+\.\d+|:\d|--port[ =]\d|localhost|://[^$]|--endpoints[ =][\w.-]+(,| |$)|--discovery|` +
 		`(^|[\s='"<>,])[/~]|\.\./|\b(sudo|ssh|systemctl)\b`)

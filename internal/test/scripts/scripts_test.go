@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/test/runner"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -41,8 +40,7 @@ func TestListedDifferencesAreCurrent(t *testing.T) {
 	cases := releasedCases(t)
 	for _, d := range differences {
 		names := regexp.MustCompile(d.cases)
-		compared := slices.Contains(d.releases, commits[runner.Older]) || slices.Contains(d.releases, commits[runner.Previous])
-		if !compared || !slices.ContainsFunc(cases, func(c testCase) bool { return names.MatchString(c.name()) }) {
+		if !slices.ContainsFunc(cases, func(c testCase) bool { return names.MatchString(c.name()) }) {
 			t.Errorf("the difference for %q concerns no case: remove it", d.cases)
 		}
 		if d.reason == "" {

@@ -71,8 +71,9 @@ func install(program, path string) error {
 // ErrNoCommit is returned where a commit can't be built, as in a shallow clone.
 var ErrNoCommit = errors.New("proc: the commit is not in this clone")
 
-// Releases lists the released commits, oldest first.
-var Releases = []string{"7d82ccf", "7399a92", "916dbc68", "406f07d2", "302dcab5", "75b31be2", "1ffe4fa5", "af90b8d3", "0c0cedc7"}
+// Releases lists the released commits that checks build and compare with. Only the last release is promised to work
+// beside this build, so the list has one entry.
+var Releases = []string{"2df0863d"}
 
 // Released returns the path of Holdfast as it was at a commit, which must be given by its hash.
 func Released(ctx context.Context, commit string) (string, error) {

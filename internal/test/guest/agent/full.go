@@ -3,14 +3,9 @@
 package agent
 
 import (
-	"context"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"syscall"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
 // A small volume must hold dataMiB of data that is overwritten and compacted, without a setting.
@@ -70,39 +65,6 @@ func (t *trial) exhaust(l *load, m *member) error {
 			return err
 		}
 	}
-}
-
-// filledByOld upgrades a member of release 0.7 whose own WAL has filled its volume. After a deletion and a compaction,
-// the member must accept writes again.
-func filledByOld(t *trial) {
-	d := t.plainDrive(smallMiB, "ext4")
-	m := t.membersOn(d, "")[0]
-	l := new(load)
-	m.program = Old
-	t.start(m)
-	err := t.exhaust(l, m)
-	t.require(outOfSpace(err), "release 0.7 must refuse a put for lack of space, but: %v", err)
-	t.stop(m.process, syscall.SIGTERM)
-	filled := d[0].usedMiB()
-
-	m.program = Holdfast
-	t.start(m)
-	t.must(m.compareWith(l.acks))
-	t.await("a deletion", func() error { return m.explain(l.deleteLarge(m)) })
-	t.must(insist(m, m.compact))
-	t.await("puts to resume", func() error { return m.explain(l.put(m, "")) })
-	t.churn(l, m, d, smallMiB/2)
-	t.restart(l, m)
-	t.result.Note = fmt.Sprintf("0.7 left %d of %d MiB in use; then %d MiB written", filled, smallMiB, smallMiB/2)
-}
-
-// deleteLarge deletes the large values, and forgets their puts.
-func (l *load) deleteLarge(m *member) error {
-	ctx, cancel := context.WithTimeout(context.Background(), requestLimit)
-	defer cancel()
-	l.acks = slices.DeleteFunc(l.acks, func(a ack) bool { return strings.HasPrefix(a.Key, largePrefix) })
-	_, err := m.kv.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte(largePrefix), RangeEnd: []byte(largePrefix + "\xff")})
-	return err
 }
 
 // filledByOthers lets another file take all free space, and then removes that file. The member must refuse puts and

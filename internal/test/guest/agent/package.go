@@ -181,7 +181,7 @@ func (t *trial) requireAbsent(name string) {
 	t.require(errors.Is(err, os.ErrNotExist), "%s still exists", name)
 }
 
-// upgrade installs release 0.7 as one of three members, and then the package under test. The next boot thus has units
+// upgrade installs the last release as one of three members, and then the package under test. The next boot thus has units
 // that the old package enabled.
 func upgrade(t *trial) {
 	members := t.packaged()

@@ -19,10 +19,9 @@ import (
 const (
 	Self       = "agent"
 	Holdfast   = "holdfast"
-	Old        = "holdfast-0.7"
 	Etcd       = "etcd"
 	Package    = "holdfast.deb"
-	OldPackage = "holdfast-0.7.deb"
+	OldPackage = "holdfast-old.deb"
 )
 
 const programs = "/opt/guest/"
@@ -56,7 +55,6 @@ func Parts() []Part {
 		[]Part{
 			{Name: "small-volume/sole", Needs: []string{Holdfast}, run: smallVolume},
 			{Name: "small-volume/cluster", Needs: []string{Holdfast}, run: smallVolumes},
-			{Name: "filled-by-0.7", Needs: []string{Holdfast, Old}, run: filledByOld},
 		},
 		packageParts(),
 		restartParts(),

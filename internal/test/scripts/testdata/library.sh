@@ -58,7 +58,7 @@ write_inputs() {
 	printf '{"process": 0, "type": "%s", "f": "write", "value": 1}\n' invoke ok | gzip >run.ndjson.gz
 }
 
-# Children of lock, elect and watch
+# Children of lock, elect, watch, env, register and edit
 
 ready() { echo 'child is ready' >&2; }
 
@@ -72,6 +72,10 @@ migrate() { job; }
 reload() { job; }
 report() { job; }
 scheduler() { job; }
+
+server() { echo "database $DB_HOST"; }
+
+editor() { echo 'color: red' >"${!#}"; }
 
 # busy is stopped while it waits for its own child.
 busy() {

@@ -1,5 +1,5 @@
-// Command program is written against the packages of release 7d82ccf, as a program of somebody else's would be. It must
-// compile and run with every later one, so it is never adapted to a change.
+// Command program is written against the packages of the last release, as a program of somebody else's would be.
+// It must compile and run with this build, so adapt it only together with an upgrade step.
 package main
 
 import (
@@ -104,7 +104,7 @@ func replicate(string) error {
 		ID: 1, Incarnation: 1, Boot: 1, ElectionTicks: 10, HeartbeatTicks: 1, Rand: rand.New(rand.NewPCG(1, 2)),
 		MessageEntriesMax: 10, MessageBytesMax: 1 << 20, InflightMessagesMax: 10, InflightBytesMax: 1 << 20,
 		UncommittedBytesMax: 1 << 20, TailBytesMax: 1 << 20, TailEntriesMax: 100,
-	}, raft.Boot{Snapshot: raft.SnapshotMeta{Config: raft.ConfigAt{Config: members}}, First: 1})
+	}, raft.DiskState{Snapshot: raft.SnapshotMeta{Config: raft.ConfigAt{Config: members}}, First: 1})
 	if err != nil {
 		return err
 	}
