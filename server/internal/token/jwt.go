@@ -1,9 +1,11 @@
 package token
 
 import (
+	"bytes"
 	"crypto"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"strings"
@@ -81,11 +83,12 @@ func (t *JWT) keyFile(options map[string]string, name string) ([]byte, error) {
 	if isHMAC(t.method) {
 		return b, nil
 	}
-	text, err := textfile.Decode(b)
+	// The text around a PEM block may have any encoding, and must not stop a member.
+	text, err := io.ReadAll(textfile.NewReader(bytes.NewReader(b)))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s must be a PEM file: %w", ErrOptions, name, err)
 	}
-	return []byte(text), nil
+	return text, nil
 }
 
 // keys sets the keys to sign and to verify with.
@@ -100,7 +103,7 @@ func (t *JWT) keys(private, public []byte) error {
 	if len(public) > 0 {
 		key, err := parsePublic(t.method, public)
 		if err != nil {
-			return fmt.Errorf("%w: pub-key: %w", ErrOptions, err)
+			return fmt.Errorf("%w: pub-key: %w; use a PEM file in UTF-8", ErrOptions, err)
 		}
 		t.verify = key
 	}
@@ -109,7 +112,7 @@ func (t *JWT) keys(private, public []byte) error {
 	}
 	key, err := parsePrivate(t.method, private)
 	if err != nil {
-		return fmt.Errorf("%w: priv-key: %w", ErrOptions, err)
+		return fmt.Errorf("%w: priv-key: %w; use a PEM file in UTF-8", ErrOptions, err)
 	}
 	own := key.Public()
 	if t.verify != nil && !own.(interface{ Equal(crypto.PublicKey) bool }).Equal(t.verify) {

@@ -236,7 +236,7 @@ func TestKeyFilesAsWindowsSavesThem(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.write(t, name, []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")))
+		f.write(t, name, []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")+"Z\xfcrich\r\n"))
 	}
 	f.jwt(t, "jwt,sign-method=ES256,priv-key=@ec.key,pub-key=@ec.pub")
 
