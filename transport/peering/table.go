@@ -257,7 +257,7 @@ func (t *Table) accepted(p *peer, c *Conn, newest raft.Index) {
 		// dialing it would confirm a process at an address that no configuration lists.
 	case !p.listed:
 		p.route.Listed = URLsOf(&c.Peer)
-	case c.Peer.Duplex && !p.confirmed:
+	case !p.confirmed:
 		p.learnAddresses(c, newest, transport.Process{})
 	default:
 		p.learnAddresses(c, newest, p.current)

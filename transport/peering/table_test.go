@@ -61,7 +61,6 @@ func TestPlainConnectionCarriesNoRequestsForTLSPeer(t *testing.T) {
 
 func TestPeerWithoutDuplexCountsOnlyAtItsAddress(t *testing.T) {
 	table, peer := tableOf("http", Config{}), hello(2, "http://n2:1")
-	peer.Duplex = false
 	inbound := open(table, &Conn{Peer: peer})
 	if inbound.gate != GateClosed {
 		t.Fatalf("gate %v", inbound.gate)

@@ -24,7 +24,7 @@ var (
 	messagesOf = map[string][]string{
 		"server/offline/interchange/digest.go": {"import", "restore"},
 		"server/offline/install.go":            {"import", "restore"},
-		"server/install_marker.go":             {"import"},
+		"server/offline/install_marker.go":     {"import"},
 	}
 	// txnSyntax lists the files that also name the flags of a request in the input of txn.
 	txnSyntax = []string{"ctl/internal/etcdctl/txn_request.go", "ctl/internal/keys/txn.go"}

@@ -7,14 +7,11 @@ import (
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
-	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
-
-var _ api.Direct = (*Member)(nil)
 
 // OnAnswers registers f to be called each time an actor has processed a batch of events. The RPC server uses f to
 // send the responses to all requests from SubmitFrom, LookFrom and Renew that the batch completed. f must not block.

@@ -81,7 +81,7 @@ function memberRow(m, _index, members) {
     [String(m.revision ?? "–")],
     [m.lag === undefined ? "–" : m.lag.toLocaleString("en")],
     m.term ? [bytes(sizeOf(m)), ...m.quota ? [` of ${bytes(m.quota)}`, gauge(usage(m), usage(m) > 0.9)] : []] : ["–"],
-    [m.release || h("span", {title: "Unknown: the member is down, or runs etcd or Holdfast 0.6 or older"}, "–")],
+    [m.release || h("span", {title: "Unknown: the member is down, or runs etcd"}, "–")],
   ]};
 }
 
