@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -16,6 +17,14 @@ import (
 type lookalike struct {
 	pattern *regexp.Regexp
 	cause   string
+}
+
+// causeFor corrects the remedy for a character without width, in whose place a space would change the indentation.
+func (l lookalike) causeFor(character rune) string {
+	if unicode.Is(unicode.Cf, character) {
+		return "is an invisible character, which YAML reads as text: remove it"
+	}
+	return l.cause
 }
 
 var lookalikes = sync.OnceValue(func() []lookalike {
@@ -49,7 +58,7 @@ func checkCharacters(lines []string) error {
 		for _, l := range lookalikes() {
 			if at := l.pattern.FindStringSubmatchIndex(line); at != nil {
 				character, _ := utf8.DecodeRuneInString(line[at[2]:])
-				return fmt.Errorf("line %d, column %d: %#U %s", i+1, utf8.RuneCountInString(line[:at[2]])+1, character, l.cause)
+				return fmt.Errorf("line %d, column %d: %#U %s", i+1, utf8.RuneCountInString(line[:at[2]])+1, character, l.causeFor(character))
 			}
 		}
 	}

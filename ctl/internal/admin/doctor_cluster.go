@@ -96,7 +96,7 @@ func (d *doctor) checkCluster(ctx context.Context) {
 		for version, members := range versions {
 			list = append(list, version+": "+strings.Join(members, ", "))
 		}
-		d.add(levelWarning, "versions", strings.Join(slices.Sorted(slices.Values(list)), "; "), "finish the rolling upgrade: some features stay off until all members support them")
+		d.add(levelWarning, "versions", strings.Join(slices.Sorted(slices.Values(list)), "; "), "finish the rolling upgrade, so that all members run one release")
 	case len(versions) == 1:
 		d.add(levelOK, "versions", "all responding members run the same build", "")
 	}
