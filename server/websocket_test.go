@@ -84,7 +84,7 @@ func TestWebSocketOriginAndHost(t *testing.T) {
 // With --cors=* any page may connect, but not with the cookie of the browser's user.
 func TestWebSocketCookieNeedsTrustedOrigin(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(c *Config) { c.BcryptCost = 4 })
+	c := newCluster(t, 1, func(c *Config) { c.BcryptCost, c.CORS = 4, "*" })
 	cli, ctx := c.client(), within(t, poll.Limit)
 	cli.UserAdd(ctx, "root", "secret")
 	cli.UserGrantRole(ctx, "root", "root")
@@ -164,7 +164,7 @@ func TestWebSocketCertificateNeedsTrustedOrigin(t *testing.T) {
 	t.Parallel()
 	p := newTestCerts(t)
 	member := p.issue("member", "127.0.0.1")
-	url := newCluster(t, 1, overTLS(member, member)).configs[0].AdvertiseClientURLs
+	url := newCluster(t, 1, overTLS(member, member), func(c *Config) { c.CORS = "*" }).configs[0].AdvertiseClientURLs
 	p.issue("client")
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: p.config("client")}}
 	defer client.CloseIdleConnections()

@@ -252,6 +252,7 @@ func TestAllEtcdFlagsExist(t *testing.T) {
 	other := map[string]string{ // etcd's help prints the same default differently
 		"initial-cluster": "default=http://localhost:2380", "backend-batch-interval": "", "grpc-keepalive-interval": "2h",
 		"compact-hash-check-time": "1m", "watch-progress-notify-interval": "10m", "auto-compaction-mode": "periodic",
+		"cors": "*", // a deliberate difference: by default, Holdfast lists no origin
 	}
 	s := New()
 	var want, got []string

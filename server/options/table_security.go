@@ -77,7 +77,7 @@ func bothTLS() []Option {
 	return []Option{
 		{Name: "cipher-suites", Help: "TLS cipher suites, by their Go names. They apply to TLS 1.2 only.",
 			bind: list(func(c *server.Config) *string { return &c.CipherSuites })},
-		{Name: "cors", Empty: true, Help: "Origins from which browsers may send requests (CORS); * for all.",
+		{Name: "cors", Empty: true, Help: "Origins of the web pages that may send requests (CORS); * for all. Unlike etcd, the default lists none.",
 			bind: origins(func(c *server.Config) *string { return &c.CORS })},
 		{Name: "host-whitelist", Empty: true,
 			Help: "Host names allowed in the Host header of HTTP requests without TLS; * for all.",

@@ -135,9 +135,9 @@ type Config struct {
 	// EnableV3Alpha serves the same under /v3alpha/ for clients of etcd 3.2 and
 	// before.
 	EnableV3Alpha bool
-	// CORS lists the origins that browsers may send requests from, HostWhitelist the
-	// host names that requests over plain HTTP may be sent to; "*" or "" allows all.
-	CORS          string
+	// CORS lists the origins of the web pages that may send requests; "*" allows all, and "" none.
+	CORS string
+	// HostWhitelist lists the host names that requests over plain HTTP may be sent to; "*" or "" allows all.
 	HostWhitelist string
 
 	// AuthToken is the kind of tokens: "simple", or "jwt," with its options.
@@ -290,7 +290,6 @@ func DefaultConfig() Config {
 		SelfSignedCertYears:      1,
 		TLSMinVersion:            "TLS1.2",
 		EnableGateway:            true,
-		CORS:                     "*",
 		HostWhitelist:            "*",
 		AuthToken:                "simple",
 		BcryptCost:               10,

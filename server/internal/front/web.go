@@ -24,7 +24,7 @@ func (f *Front) webHandler(svc *api.Service, guard *api.Guard) http.Handler {
 	mux.HandleFunc("/{$}", f.serveRoot)
 	f.handleDebug(mux)
 	if f.set.EnableGateway {
-		f.webSockets.gateway, f.webSockets.origins = f.newGateway(svc, guard), allowedOrigins(f.set.CORS)
+		f.webSockets.gateway, f.webSockets.origins = f.newGateway(svc, guard), newOriginPolicy(f.set)
 		f.webSockets.messageBytesMax = 4 * int64(f.set.MessageBytesMax()) // the gateway's limit for JSON
 		mux.Handle("/v3/", &f.webSockets)
 	}
@@ -77,17 +77,17 @@ func (f *Front) unknownFieldLogger() func(message, field string) {
 	}
 }
 
-// accessFilter runs before any handler, as in etcd. It rewrites old paths,
-// refuses unknown host names (against DNS rebinding), and adds the CORS headers.
+// accessFilter runs before any handler. It rewrites old paths, refuses unknown host names (against DNS rebinding) and
+// origins, and adds the CORS headers.
 type accessFilter struct {
 	next    http.Handler
 	hosts   map[string]bool // nil allows any host
-	origins map[string]bool // nil allows any origin
-	alpha   bool            // serve /v3alpha/
+	origins originPolicy
+	alpha   bool // serve /v3alpha/
 }
 
 func newAccessFilter(set *settings.Settings, next http.Handler) *accessFilter {
-	return &accessFilter{next: next, hosts: whitelist(set.HostWhitelist), origins: allowedOrigins(set.CORS), alpha: set.EnableV3Alpha}
+	return &accessFilter{next: next, hosts: whitelist(set.HostWhitelist), origins: newOriginPolicy(set), alpha: set.EnableV3Alpha}
 }
 
 // whitelist parses a comma-separated list of allowed names. If the list is empty or contains "*", it returns nil, which
@@ -103,24 +103,6 @@ func whitelist(list string) map[string]bool {
 	return allowed
 }
 
-// allowedOrigins parses --cors like whitelist, and canonicalizes each origin.
-func allowedOrigins(list string) map[string]bool {
-	origins := strings.Split(list, ",")
-	for i := range origins {
-		origins[i] = canonicalOrigin(strings.TrimSpace(origins[i]))
-	}
-	return whitelist(strings.Join(origins, ","))
-}
-
-// canonicalOrigin spells an origin as browsers do: in lower case, without the scheme's default port.
-func canonicalOrigin(origin string) string {
-	origin = strings.ToLower(strings.TrimSuffix(origin, "/"))
-	if strings.HasPrefix(origin, "https://") {
-		return strings.TrimSuffix(origin, ":443")
-	}
-	return strings.TrimSuffix(origin, ":80")
-}
-
 // ServeHTTP implements http.Handler.
 func (a *accessFilter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if rest, old := strings.CutPrefix(r.URL.Path, "/v3beta/"); old {
@@ -133,24 +115,16 @@ func (a *accessFilter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, unknownHostText(host), http.StatusMisdirectedRequest)
 		return
 	}
-	a.allowOrigin(w.Header(), r.Header.Get("Origin"))
+	if !a.origins.allowsAny() && !a.origins.trusts(r) {
+		refuseOrigin(w, r)
+		return
+	}
+	a.origins.addHeaders(w.Header(), r.Header.Get("Origin"))
 	if r.Method == http.MethodOptions {
 		w.WriteHeader(http.StatusOK)
 		return
 	}
 	a.next.ServeHTTP(w, r)
-}
-
-func (a *accessFilter) allowOrigin(h http.Header, origin string) {
-	switch {
-	case a.origins == nil:
-		origin = "*"
-	case !a.origins[canonicalOrigin(origin)]:
-		return
-	}
-	h.Add("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE")
-	h.Add("Access-Control-Allow-Origin", origin)
-	h.Add("Access-Control-Allow-Headers", "accept, content-type, authorization")
 }
 
 // hostOf returns the host name that a request was sent to, without the port.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -26,7 +25,7 @@ import (
 // deadline drops a client that stops reading (clientConn).
 type webSockets struct {
 	gateway         http.Handler
-	origins         map[string]bool // from --cors; nil allows any origin
+	origins         originPolicy
 	messageBytesMax int64
 
 	sockets portmux.Conns // net/http does not track a connection after the upgrade
@@ -46,11 +45,11 @@ func (s *webSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.gateway.ServeHTTP(w, r)
 		return
 	}
-	// Browsers don't apply CORS to WebSocket, so the member does.
-	trusted := s.trustsOrigin(r)
-	// Any page can make a browser present its client certificate, so "*" does not cover such a connection.
-	if !trusted && (s.origins != nil || r.TLS != nil && len(r.TLS.PeerCertificates) > 0) {
-		http.Error(w, "the origin "+r.Header.Get("Origin")+" is not allowed: serve the page from an http or https origin that --cors lists", http.StatusForbidden)
+	// An untrusted origin has passed accessFilter only with --cors=*. Any page can make a browser present its client
+	// certificate, so "*" does not cover such a connection.
+	trusted := s.origins.trusts(r)
+	if !trusted && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
+		refuseOrigin(w, r)
 		return
 	}
 	s.running.RLock()
@@ -67,17 +66,6 @@ func (s *webSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.sockets.Remove(upgrade.socket)
 	conn.SetReadLimit(s.messageBytesMax)
 	s.serve(conn, upgrade.socket, asPost(r, trusted))
-}
-
-// trustsOrigin reports whether a request has no origin, the same origin as this address, or an origin that --cors
-// lists.
-func (s *webSockets) trustsOrigin(r *http.Request) bool {
-	origin := r.Header.Get("Origin")
-	if origin == "" || s.origins[canonicalOrigin(origin)] {
-		return true
-	}
-	u, err := url.Parse(origin)
-	return err == nil && strings.EqualFold(u.Host, r.Host)
 }
 
 // asPost returns the gateway's request for an upgrade. A browser can't set Authorization, so the
