@@ -16,4 +16,7 @@ var differences = []difference{{
 }, {
 	`/(terminal.*|job-control)/holdfast status --watch`, `^out MEMBER was paused .*`, `^out MEMBER was paused .*`,
 	"A pause appears only on a busy machine, with any binary.",
+}, {
+	`holdfast config show`, `^out cors: "\*"`, `^out cors: ""`,
+	"With the old default, any web page could read and delete the keys.",
 }}
