@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -100,6 +101,11 @@ func TestClientVariablesStay(t *testing.T) {
 	compareWithRelease(t, "client-variables.txt", offered)
 }
 
+// changedDefaults maps a default of the release to its replacement. Each needs an upgrade step in the changelog.
+var changedDefaults = map[string]string{
+	`cors: "*"`: `cors: ""`, // any web page could read and delete the keys
+}
+
 // TestConfigurationFileStays wants the defaults of the release, and reads a file that spells them out: a member must
 // know all keys.
 func TestConfigurationFileStays(t *testing.T) {
@@ -115,7 +121,7 @@ func TestConfigurationFileStays(t *testing.T) {
 	}
 	presets, read := settings(run(t, nil, "config", "show")), settings(run(t, nil, "config", "show", "--config-file", file))
 	for _, setting := range settings(strings.Join(released(t, "configuration.yaml"), "\n")) {
-		if !slices.Contains(presets, setting) {
+		if !slices.Contains(presets, cmp.Or(changedDefaults[setting], setting)) {
 			t.Errorf("the release had the default %s, and today's is another", setting)
 		}
 		if !slices.Contains(read, setting) {
