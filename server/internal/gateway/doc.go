@@ -16,8 +16,9 @@
 // # Wire format
 //
 // Field names are the protobuf field names. 64-bit numbers are strings, and zero values are omitted.
-// Unknown fields are ignored and reported; enum names may have any letter case, and unknown names are
-// refused (names.go). An error is {"code":C,"message":M}, followed by the fields of etcd 3.5 (errors.go),
+// A write with a misspelled field is refused, and other unknown fields are ignored and reported. Enum names may have any
+// letter case, and unknown names are refused (names.go).
+// An error is {"code":C,"message":M}, followed by the fields of etcd 3.5 (errors.go),
 // with the HTTP status that corresponds to its gRPC code. A response stream has one JSON object per line, each
 // sent in its own chunk as soon as it is ready: {"result":{…}}, or a final {"error":{…}}. A request
 // stream (watch, keep-alive) is a sequence of JSON objects. A member serves the same objects over

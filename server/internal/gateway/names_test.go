@@ -90,13 +90,34 @@ func TestUnknownFieldsAreReported(t *testing.T) {
 	}{
 		{"/v3/kv/put", `{"key":"aw==","prevKv":true,"ignore_value":false}`, 200, nil},
 		{"/v3/kv/put", `{"ttl":{"inner":["x"]},"key":"aw=="}`, 200, []string{"PutRequest.ttl"}},
-		{"/v3/kv/txn", `{"compares":[],"success":[{"request_put":{"Key":""}}]}`, 501, []string{"TxnRequest.compares", "PutRequest.Key"}},
+		{"/v3/kv/txn", `{"compares":[],"compare":[],"success":[{"request_put":{"Key":"","key":""}}]}`, 501, []string{"PutRequest.Key", "TxnRequest.compares"}},
+		{"/v3/kv/range", `{"key":"aw==","limits":1}`, 501, []string{"RangeRequest.limits"}},
 		{"/v3/watch", `{"create_request":{}}{"create_request":{"prefix":true}}`, 200, []string{"WatchCreateRequest.prefix"}},
 		{"/v3/kv/put", "{" + many + "}", 200, strings.Fields(strings.ReplaceAll("f0 f1 f2 f3 f4 f5 f6 f7", "f", "PutRequest.f"))},
 	} {
 		reports = nil
 		if code, body := post(t, New(conn), c.path, strings.NewReader(c.body)); code != c.code || !slices.Equal(reports, c.want) {
 			t.Errorf("%.60s: %d %s, with the reports %q; want %d and %q", c.body, code, body, reports, c.code, c.want)
+		}
+	}
+}
+
+// Without the misspelled field, each of these requests would be a valid write with another effect.
+func TestMisspelledWritesAreRefused(t *testing.T) {
+	for _, c := range []struct{ path, body, want string }{
+		{"/v3/kv/txn", `{"compares":[{"key":"aw=="}],"success":[]}`, `TxnRequest has no field \"compares\", and the request was not applied: write \"compare\"`},
+		{"/v3/kv/txn", `{"compare":[{"target":"MOD","mod_revison":7}]}`, `write \"mod_revision\"`},
+		{"/v3/kv/txn", `{"failure":[{"request_txn":{"success":[{"requestPut":{"key":"aw==","vlaues":""}}]}}]}`, `write \"value\"`},
+		{"/v3/kv/put", `{"key":"aw==","IgnoreValues":true}`, `write \"ignore_value\"`},
+		{"/v3/kv/put", `{"a1":0,"a2":0,"a3":0,"a4":0,"a5":0,"a6":0,"a7":0,"a8":0,"key":"aw==","leaseID":7}`, `write \"lease\"`},
+		{"/v3/kv/deleterange", `{"key":"aw==","range-end":"bA=="}`, `write \"range_end\"`},
+		{"/v3/lease/grant", `{"ttl":600}`, `write \"TTL\"`},
+		{"/v3/lock/lock", `{"name":"aw==","leases":7}`, `write \"lease\"`},
+		{"/v3/auth/user/add", `{"name":"u","pasword":"secret"}`, `write \"password\"`},
+		{"/v3/cluster/member/add", `{"peerURLs":["http://a:1"],"is_learner":true}`, `write \"isLearner\"`},
+	} {
+		if code, body := post(t, New(newConn(&echo{})), c.path, strings.NewReader(c.body)); code != http.StatusBadRequest || !strings.Contains(body, c.want) {
+			t.Errorf("%s: %d %s, want 400 and %s", c.body, code, body, c.want)
 		}
 	}
 }
