@@ -61,6 +61,28 @@ func TestJavaPrintsWhatTheReadmeShows(t *testing.T) {
 	poll.Until(t, "the registration to expire", func() bool { return len(c.get(t, "services/service1").Kvs) == 0 })
 }
 
+// TestJavaNeverSendsCanceledPut: a put that the program has given up stays unsent when the member responds at last.
+func TestJavaNeverSendsCanceledPut(t *testing.T) {
+	need(t, "java")
+	t.Parallel()
+	path, err := classpath()
+	check(t, err)
+	classes := t.TempDir()
+	launch(t, exec.Command("javac", "-cp", path, "-d", classes, filepath.Join("testdata", "CanceledPut.java"))).succeed()
+	secure, dir := startSecure(t)
+	for _, c := range []*cluster{start(t), secure.with("TLS_DIR=" + filepath.Join(dir, "app"))} {
+		member := c.Members[0]
+		check(t, member.Pause()) // the kernel accepts the connection, so the client stays in its handshake
+		program := c.launch(t, exec.Command("java", "-XX:TieredStopAtLevel=1", "-cp", path+":"+classes, "dev.holdfast.examples.CanceledPut", member.ClientURL))
+		program.awaitOutput("gave up")
+		check(t, member.Resume())
+		program.succeed()
+		if kvs := c.get(t, "/app/").Kvs; len(kvs) != 1 || string(kvs[0].Key) != "/app/later" {
+			t.Errorf("through %s, the cluster has %v", member.ClientURL, kvs)
+		}
+	}
+}
+
 // TestJavaServicesDropDeadInstances: a watcher prints instances that start, stop and are killed, and none goes because
 // the leader was killed.
 func TestJavaServicesDropDeadInstances(t *testing.T) {

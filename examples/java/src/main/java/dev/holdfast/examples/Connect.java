@@ -5,12 +5,18 @@ import io.etcd.jetcd.Client;
 import io.etcd.jetcd.ClientBuilder;
 import io.etcd.jetcd.common.exception.ErrorCode;
 import io.etcd.jetcd.common.exception.EtcdException;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -40,6 +46,9 @@ final class Connect {
   /** The deadline of one request. An election takes one to two seconds. */
   static final Duration ATTEMPT = Duration.ofSeconds(4);
 
+  /** The deadline of a write. It passes before {@link #await} gives up. */
+  private static final Duration WRITE = ATTEMPT.minusMillis(500);
+
   /** The addresses of the members: the first argument, or $ENDPOINTS, or a server on this machine. */
   static String[] endpoints(String[] args) {
     String otherwise = System.getenv().getOrDefault("ENDPOINTS", "http://localhost:2379");
@@ -51,19 +60,33 @@ final class Connect {
         .endpoints(endpoints(args))
         .connectTimeout(Duration.ofSeconds(5))
         .keepaliveTime(Duration.ofSeconds(5))
-        .keepaliveTimeout(Duration.ofSeconds(2));
+        .keepaliveTimeout(Duration.ofSeconds(2))
+        .waitForReady(false) // fail while no member is reachable, and report a failed handshake
+        .interceptor(new WriteDeadline()); // canceling a future doesn't stop its request
     String dir = System.getenv("TLS_DIR");
     if (dir != null) {
       builder.sslContext(tls -> tls
           .trustManager(new File(dir, "ca.crt"))
           .keyManager(new File(dir, "client.crt"), new File(dir, "client.key")));
-      builder.waitForReady(false); // or a failed handshake looks like a timeout
     }
     String user = System.getenv("LOGIN_USER");
     if (user != null) {
       builder.user(bytes(user)).password(bytes(System.getenv("LOGIN_PASSWORD")));
     }
     return builder.build();
+  }
+
+  /** Gives each write a deadline, after which gRPC doesn't send it. A write can wait while a connection is being made. */
+  private static final class WriteDeadline implements ClientInterceptor {
+    private static final Set<String> WRITES = Set.of("Put", "DeleteRange", "Txn");
+
+    @Override
+    public <Q, R> ClientCall<Q, R> interceptCall(MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+      if (WRITES.contains(method.getBareMethodName())) {
+        options = options.withDeadlineAfter(WRITE.toMillis(), TimeUnit.MILLISECONDS);
+      }
+      return next.newCall(method, options);
+    }
   }
 
   static ByteSequence bytes(String text) {

@@ -15,7 +15,9 @@ public final class EtcdConfigManagement {
       ByteSequence key = ByteSequence.from("config/db", StandardCharsets.UTF_8);
       ByteSequence value = ByteSequence.from("localhost:3306", StandardCharsets.UTF_8);
 
-      client.getKVClient().put(key, value).get(30, TimeUnit.SECONDS); // fails after 30 s without a server
+      // The first request also loads classes and connects, which can outlast the deadline of a write.
+      client.getKVClient().get(key).get(30, TimeUnit.SECONDS);
+      client.getKVClient().put(key, value).get(30, TimeUnit.SECONDS);
 
       GetResponse response = client.getKVClient().get(key).get(30, TimeUnit.SECONDS);
       System.out.println("Value: " + response.getKvs().get(0).getValue().toString(StandardCharsets.UTF_8));
