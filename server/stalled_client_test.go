@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
@@ -150,6 +152,38 @@ func TestStalledResponsesAreDropped(t *testing.T) {
 			return
 		}
 	}
+}
+
+// trickle reads the response of stream 1 fast enough not to count as stalled, until the connection ends.
+func (r *badClient) trickle() {
+	go func() { _, _ = io.Copy(io.Discard, r.conn) }()
+	go func() {
+		for r.framer.WriteWindowUpdate(0, 4<<10) == nil && r.framer.WriteWindowUpdate(1, 4<<10) == nil {
+			time.Sleep(50 * time.Millisecond)
+		}
+	}()
+}
+
+// A client that keeps reading, but would need minutes, loses its response once other requests fail for lack of that memory.
+func TestSlowReaderYieldsMemory(t *testing.T) {
+	underBothServers(t, func(t *testing.T, server func(*Config)) {
+		c := newCluster(t, 1, server, func(cfg *Config) {
+			cfg.ResponseMemoryBytes, cfg.Seams.WriteStall, cfg.Seams.ResponseTimeout = 16*mib, time.Second, 100*time.Millisecond
+		})
+		putKeys(t, c, 100, 100_000)
+		sorted := &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, SortTarget: pb.RangeRequest_MOD, SortOrder: pb.RangeRequest_DESCEND}
+		slow := stalledClient(t, c, 0)
+		slow.calls(1, pb.KV_Range_FullMethodName, sorted)
+		slow.conn.SetDeadline(time.Time{})
+		slow.trickle()
+		poll.Until(t, "the slow response", func() bool { return c.members[0].front.ResponseBytes() > 9*mib })
+
+		kv := pb.NewKVClient(c.client().ActiveConnection())
+		poll.Within(t, 30*time.Second, func() error { // the slow client needs two minutes
+			_, err := kv.Range(t.Context(), sorted, grpc.MaxCallRecvMsgSize(16*mib))
+			return err
+		})
+	})
 }
 
 // A response's memory is released at the call's deadline, although its client is frozen and resets

@@ -47,6 +47,11 @@ func NewResponses(bytes, responseMax int64, waitMax time.Duration) *Responses {
 // Held returns how many bytes responses hold now.
 func (r *Responses) Held() int64 { return r.budget.Held() }
 
+// Starves reports whether a request has failed since the given time for lack of memory that the connection holds.
+func (r *Responses) Starves(conn *budget.Conn, since time.Time) bool {
+	return r.budget.Starves(conn, since)
+}
+
 func (r *Responses) newReservation(ctx context.Context) *reservation {
 	return &reservation{all: r, conn: budget.ConnOf(ctx), asText: leavesAsText(ctx)}
 }

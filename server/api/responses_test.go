@@ -258,7 +258,11 @@ func TestDroppedBuffersAreReleased(t *testing.T) {
 		return wire
 	}
 	encode()
-	poll.Until(t, "collections to release the response", func() bool { runtime.GC(); return !conn.HasUnsent(budget.Bytes) && r.Held() == 0 })
+	poll.Until(t, "collections to release the response", func() bool {
+		runtime.GC()
+		_, pending := conn.Unsent(budget.Bytes)
+		return !pending && r.Held() == 0
+	})
 	before := encode()
 	conn.Close()
 	after := encode()

@@ -88,6 +88,17 @@ func (b *Budget) Held() (bytes int64) {
 	return bytes
 }
 
+// Starves reports whether the connection holds Bytes in a lane in which a request has failed since the given time,
+// because all connections together had used up the lane.
+func (b *Budget) Starves(c *Conn, since time.Time) bool {
+	for i := int(Bytes) * sizes; i < eventLane; i++ {
+		if b.lanes[i].starves(&c.accounts[i], since) {
+			return true
+		}
+	}
+	return false
+}
+
 // hold returns a Hold that is not granted yet.
 func (b *Budget) hold(c *Conn, kind Kind, bytes int64) Hold {
 	if c == nil {

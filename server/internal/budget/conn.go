@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc/peer"
 
@@ -41,8 +42,14 @@ type Conn struct {
 	budget   atomic.Pointer[Budget] // nil before the first of those streams
 
 	mu     sync.Mutex
-	unsent map[Response]Kind
+	unsent map[Response]unsent
 	closed bool
+}
+
+// unsent describes a response that waits for the client.
+type unsent struct {
+	kind  Kind
+	since time.Time
 }
 
 // Login is a token with its user.
@@ -61,9 +68,9 @@ func (c *Conn) AddUnsent(r Response, kind Kind) {
 	closed := c.closed
 	if !closed {
 		if c.unsent == nil {
-			c.unsent = map[Response]Kind{}
+			c.unsent = map[Response]unsent{}
 		}
-		c.unsent[r] = kind
+		c.unsent[r] = unsent{kind, time.Now()}
 	}
 	c.mu.Unlock()
 	if closed {
@@ -78,26 +85,27 @@ func (c *Conn) RemoveUnsent(r Response) {
 	delete(c.unsent, r)
 }
 
-// HasUnsent reports whether anything of that kind waits for the client, unless OwnServer is set.
-func (c *Conn) HasUnsent(kind Kind) bool {
+// Unsent reports whether anything of that kind waits for the client, and how long the oldest response has waited,
+// unless OwnServer is set.
+func (c *Conn) Unsent(kind Kind) (waited time.Duration, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, k := range c.unsent {
-		if k == kind {
-			return true
+	for _, u := range c.unsent {
+		if u.kind == kind {
+			waited, found = max(waited, time.Since(u.since)), true
 		}
 	}
-	return c.Sending[kind].Load() > 0
+	return waited, found || c.Sending[kind].Load() > 0
 }
 
 // Close releases the accounts and unsent responses of a connection that has ended.
 func (c *Conn) Close() {
 	c.Accounts.Close()
 	c.mu.Lock()
-	unsent := c.unsent
+	responses := c.unsent
 	c.unsent, c.closed = nil, true
 	c.mu.Unlock()
-	for r := range unsent {
+	for r := range responses {
 		r.Release()
 	}
 }

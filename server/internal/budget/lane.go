@@ -32,6 +32,8 @@ type lane struct {
 	used    int64
 	holders int // accounts that hold memory
 	line    []*account
+	// starvedAt is when a request last left the line without memory.
+	starvedAt time.Time
 }
 
 // account is one connection's part of a lane. lane.mu guards it.
@@ -107,6 +109,9 @@ func (l *lane) cancel(a *account, w *waiter) bool {
 	case -1:
 		return false
 	case 0:
+		if a.inLine {
+			l.starvedAt = time.Now()
+		}
 		l.pop(a)
 	default:
 		a.queue = slices.Delete(a.queue, at, at+1)
@@ -168,6 +173,12 @@ func (l *lane) servedAt(a *account) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return a.servedAt
+}
+
+func (l *lane) starves(a *account, since time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return a.used > 0 && l.starvedAt.After(since)
 }
 
 func (l *lane) held() int64 {

@@ -12,6 +12,7 @@ import (
 // Reasons for a disconnection, besides those of package logging.
 const (
 	stoppedReading  = "the client stopped reading its responses"
+	readsSlowly     = "the client reads a response too slowly, and other requests fail for lack of its memory"
 	notReady        = "the member is not ready to serve clients"
 	messageTooLarge = "a WebSocket message exceeds the limit that follows from --max-request-bytes"
 )

@@ -98,6 +98,7 @@ func (f *Front) Start() {
 // Serve starts serving clients, including those that are already waiting.
 func (f *Front) Serve() {
 	f.addresses.splitter.keepPaused = f.keepPaused
+	f.addresses.splitter.starvesOthers = f.starvesOthers
 	switch s := f.grpc.(type) {
 	case *rpc.Server:
 		f.addresses.splitter.http2 = func(conn net.Conn, e *endpoint) { f.serveHTTP2(s, conn, e) }

@@ -56,7 +56,7 @@ func (f *Front) newOwnServer() *rpc.Server {
 		MessageBytesMax: f.set.MessageBytesMax(), HeaderBytesMax: uint32(f.set.Limits.HeaderBytes), StreamsMax: c.MaxConcurrentStreams,
 		Window: grpcWindowBytes, HandshakeTimeout: f.set.HandshakeTimeout(),
 		PingMinTime: c.KeepAliveMinTime, PingInterval: pingTime(c.KeepAliveInterval), PingTimeout: pingTime(c.KeepAliveTimeout),
-		StallTimeout: f.set.Limits.WriteStall, KeepStalled: f.keepStalled,
+		StallTimeout: f.set.Limits.WriteStall, KeepStalled: f.keepStalled, DropSlow: f.dropSlow,
 	})
 }
 

@@ -31,6 +31,7 @@ type splitter struct {
 	// is set before serving is closed.
 	http2            func(net.Conn, *endpoint)
 	keepPaused       func(*budget.Conn, net.Addr) bool // Front.keepPaused; set before serving is closed
+	starvesOthers    func(*budget.Conn) bool           // Front.starvesOthers; set with keepPaused
 	metrics          *metrics.Metrics
 	tls              *tls.Config // nil without certificates
 	log              *slog.Logger

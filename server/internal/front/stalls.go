@@ -16,7 +16,8 @@ const (
 )
 
 // watchStalls closes the connection if responses have been pending for the stall timeout while the client read fewer
-// than progressBytes. If only watch responses are pending, splitter.keepPaused decides. Only grpc-go and net/http need
+// than progressBytes. If only watch responses are pending, Front.keepPaused decides, and if the client reads but one
+// response has been pending for that long, Front.starvesOthers decides. Only grpc-go and net/http need
 // this check: an HTTP/2 client can stall them through flow control, which does not trigger the socket's write deadline,
 // and a handler cannot make them discard one stream's data.
 func (s *splitter) watchStalls(c *clientConn) {
@@ -26,17 +27,22 @@ func (s *splitter) watchStalls(c *clientConn) {
 	var sample func()
 	sample = func() {
 		stalled, paused = stalled+1, paused+1
-		if !c.memory.HasUnsent(budget.Bytes) {
+		waited, pending := c.memory.Unsent(budget.Bytes)
+		if !pending {
 			stalled = 0
 		}
-		if !c.memory.HasUnsent(budget.Events) {
+		if _, pending := c.memory.Unsent(budget.Events); !pending {
 			paused = 0
 		}
 		if now := c.written.Load(); stalled+paused == 0 || now-written >= progressBytes {
 			written, stalled, paused = now, 0, 0
 		}
-		if stalled > stallSamples || paused > stallSamples && !s.keepPaused(&c.memory, c.RemoteAddr()) {
+		switch {
+		case stalled > stallSamples || paused > stallSamples && !s.keepPaused(&c.memory, c.RemoteAddr()):
 			c.disconnected(stoppedReading)
+			c.Close()
+		case waited > c.limit.stall && s.starvesOthers(&c.memory):
+			c.disconnected(readsSlowly)
 			c.Close()
 		}
 		if !c.released.Load() {
@@ -50,6 +56,18 @@ func (s *splitter) watchStalls(c *clientConn) {
 func (f *Front) keepStalled(socket net.Conn, path string) bool {
 	local, ok := socket.LocalAddr().(*budget.Addr)
 	return ok && budget.StreamKind(path) == budget.Events && f.keepPaused(local.Conn, socket.RemoteAddr())
+}
+
+// dropSlow implements rpc.Options.DropSlow. No request waits for the memory of a watch.
+func (f *Front) dropSlow(socket net.Conn, path string) bool {
+	local, ok := socket.LocalAddr().(*budget.Addr)
+	return ok && budget.StreamKind(path) == budget.Bytes && f.starvesOthers(local.Conn)
+}
+
+// starvesOthers reports whether to drop a response that its client has been reading for the stall timeout. A slow link
+// is no fault, so the response stays unless requests have failed in that time for lack of its memory.
+func (f *Front) starvesOthers(conn *budget.Conn) bool {
+	return f.responses.Starves(conn, time.Now().Add(-f.set.Limits.WriteStall))
 }
 
 // keepPaused reports whether to keep a watch that flow control has blocked for the stall timeout. If not, it logs the

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -235,6 +236,108 @@ func TestStalledResponse(t *testing.T) {
 		})
 		if got := r.outcome(3); got != "status 0" {
 			t.Error(got)
+		}
+	})
+}
+
+func TestHeaderFieldsAreLimited(t *testing.T) {
+	const usual = 6 // the fields of every call
+	s := startServer(t, func(s *testServer) { s.HeaderBytesMax = 64 << 10 })
+	for fields, want := range map[int]string{headerFieldsMax: "status 0", headerFieldsMax + 1: "status 8"} {
+		r := s.raw(t)
+		r.open(1, slices.Repeat([]string{"a", "b"}, fields-usual)...)
+		r.framer.WriteData(1, true, framed(&testpb.SimpleRequest{}))
+		if got := r.outcome(1); got != want {
+			t.Errorf("%d fields: %s, want %s", fields, got, want)
+		}
+	}
+}
+
+func TestSettingsAreLimited(t *testing.T) {
+	s := startServer(t)
+	for entries, want := range map[int]string{settingsMax: "status 0", settingsMax + 1: "goaway ENHANCE_YOUR_CALM SETTINGS has more than 100 entries"} {
+		r := s.raw(t, slices.Repeat([]http2.Setting{{ID: http2.SettingInitialWindowSize, Val: 1000}}, entries)...)
+		r.call(1, 5)
+		if got := r.outcome(1); got != want {
+			t.Errorf("%d entries: %s, want %s", entries, got, want)
+		}
+	}
+}
+
+// A header must be complete in time, however its client divides it. A client that finishes a divided header may stay.
+func TestUnfinishedHeaderEndsConnection(t *testing.T) {
+	begin := func(r *rawClient) {
+		r.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: r.fields()})
+	}
+	for name, c := range map[string]struct {
+		send   func(*rawClient)
+		closed bool
+	}{
+		"no continuation": {begin, true},
+		"half a frame": {func(r *rawClient) {
+			r.conn.Write([]byte{0, 0, 20, byte(http2.FrameHeaders), byte(http2.FlagHeadersEndHeaders), 0, 0, 0, 1, 0x83})
+		}, true},
+		"empty continuations": {func(r *rawClient) {
+			begin(r)
+			for i := 0; i < 20 && r.framer.WriteContinuation(1, false, nil) == nil; i++ {
+				time.Sleep(time.Second)
+			}
+		}, true},
+		"finished in time": {func(r *rawClient) {
+			begin(r)
+			time.Sleep(4 * time.Second)
+			r.framer.WriteContinuation(1, true, nil)
+		}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := startPipeServer(t)
+			r := s.raw(t)
+			go r.discardFrames()
+			c.send(r)
+			time.Sleep(2 * s.HandshakeTimeout)
+			if closed := len(s.all()) == 0; closed != c.closed {
+				t.Errorf("%s: closed is %t", name, closed)
+			}
+		})
+	}
+}
+
+// DropSlow is asked about a message that stays unsent for StallTimeout, but not about a long stream of messages that
+// each take less.
+func TestSlowResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startPipeServer(t, func(s *testServer) {
+			s.StallTimeout = time.Second
+			s.DropSlow = func(net.Conn, string) bool { return true }
+		})
+		r := s.raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
+		read := func(id uint32) string {
+			done := make(chan struct{})
+			var updates sync.WaitGroup
+			defer updates.Wait()
+			defer close(done)
+			updates.Go(func() {
+				for {
+					select {
+					case <-done:
+						return
+					case <-time.After(100 * time.Millisecond):
+						r.framer.WriteWindowUpdate(0, 32<<10)
+						r.framer.WriteWindowUpdate(id, 32<<10)
+					}
+				}
+			})
+			return r.outcome(id)
+		}
+		r.call(1, 1<<20)
+		if got := read(1); got != "reset INTERNAL_ERROR" {
+			t.Error("one large message:", got)
+		}
+		r.openMethod(3, testpb.TestService_StreamingOutputCall_FullMethodName)
+		parts := slices.Repeat([]*testpb.ResponseParameters{{Size: 64 << 10}}, 16)
+		r.framer.WriteData(3, true, framed(&testpb.StreamingOutputCallRequest{ResponseParameters: parts}))
+		if got := read(3); got != "status 0" {
+			t.Error("the same bytes in small messages:", got)
 		}
 	})
 }

@@ -76,6 +76,9 @@ const (
 	// cluster, which may take seconds. The limit is higher because they are cheap, and because the client may need the
 	// connection to renew its leases.
 	abandonedDirectMax = 10_000
+	// settingsMax limits the entries of a SETTINGS frame, because each entry can change every open stream. HTTP/2 defines
+	// fewer than ten settings.
+	settingsMax = 100
 )
 
 func newConn(s *Server, socket net.Conn, client Client) *conn {
@@ -358,6 +361,9 @@ func (c *conn) onReset(f *http2.RSTStreamFrame) error {
 func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
 		return nil
+	}
+	if f.NumSettings() > settingsMax {
+		return connError(http2.ErrCodeEnhanceYourCalm, fmt.Sprintf("SETTINGS has more than %d entries", settingsMax))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -45,7 +45,9 @@
 // An incomplete request holds memory in proportion to the bytes received, or a reused buffer of at most 1 KiB. The server
 // stops reading from a client that doesn't read its responses, or that resets streams faster than
 // their handlers return, until the client has caught up. A stream is canceled at its deadline, or
-// when its client has read none of its data for StallTimeout, unless KeepStalled objects.
+// when its client has read none of its data for StallTimeout, unless KeepStalled objects. DropSlow decides on a client
+// that reads, but needs longer than that for a message. Headers are limited in size, in fields and in time, and SETTINGS
+// in entries.
 //
 // # Not implemented
 //

@@ -10,6 +10,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
+// headerFieldsMax limits the fields of a request. A gRPC client sends about ten, and a browser one more for each cookie.
+const headerFieldsMax = 500
+
 // header holds a request's headers.
 type header struct {
 	method, scheme, authority, path string
@@ -69,9 +72,9 @@ func readHeader(f *http2.MetaHeadersFrame) (h header, err error) {
 
 // open starts a stream as a gRPC call or as a plain HTTP request, according to its content type.
 func (c *conn) open(f *http2.MetaHeadersFrame) error {
-	if f.Truncated {
+	if f.Truncated || len(f.Fields) > headerFieldsMax {
 		c.refuse(f, http.StatusRequestHeaderFieldsTooLarge,
-			status.Newf(codes.ResourceExhausted, "holdfast: the request's header exceeds the limit of %d bytes", c.server.HeaderBytesMax))
+			status.Newf(codes.ResourceExhausted, "holdfast: the request's header exceeds the limit of %d bytes or %d fields", c.server.HeaderBytesMax, headerFieldsMax))
 		return nil
 	}
 	h, err := readHeader(f)

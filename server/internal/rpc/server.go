@@ -40,7 +40,7 @@ type Options struct {
 	// Window is the receive window of each connection and each stream, in bytes.
 	Window int32
 
-	// HandshakeTimeout limits the time for a client to send its preface and SETTINGS.
+	// HandshakeTimeout limits the time for a client to send its preface and SETTINGS, and to finish a header.
 	HandshakeTimeout time.Duration
 	// PingMinTime is the shortest time between a client's pings; a client that pings
 	// more often is disconnected.
@@ -54,6 +54,9 @@ type Options struct {
 	// KeepStalled reports whether to keep a stream with the given path after StallTimeout. It is called repeatedly
 	// while the stall lasts. If it is nil, every stalled stream is reset.
 	KeepStalled func(socket net.Conn, path string) bool
+	// DropSlow reports whether to reset a stream that makes progress, but has had the same data queued for StallTimeout.
+	// It is called repeatedly until that data is sent. If it is nil, a slow stream is kept.
+	DropSlow func(socket net.Conn, path string) bool
 }
 
 // Server serves gRPC and plain HTTP on HTTP/2 connections.

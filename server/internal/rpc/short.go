@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/net/http/httpguts"
 	"golang.org/x/net/http2"
@@ -40,6 +41,10 @@ func (c *conn) readFrame() (http2.Frame, error) {
 	}
 	if h.Type != http2.FrameHeaders {
 		return c.frames.ReadFrameForHeader(h)
+	}
+	if !h.Flags.Has(http2.FlagHeadersEndHeaders) || c.in.Buffered() < int(h.Length) {
+		// No other frame can pass an unfinished header (§4.3), and its fragments hold memory.
+		defer time.AfterFunc(c.server.HandshakeTimeout, c.dropUnfinished).Stop()
 	}
 	s := &c.short
 	if h.StreamID == 0 || h.Flags&^http2.FlagHeadersEndStream != http2.FlagHeadersEndHeaders || h.Length == 0 || h.Length > shortBytesMax {

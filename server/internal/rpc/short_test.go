@@ -16,7 +16,7 @@ import (
 )
 
 func frameReader(sent []byte) *conn {
-	c := &conn{in: bufio.NewReader(bytes.NewReader(sent))}
+	c := &conn{server: New(testOptions()), in: bufio.NewReader(bytes.NewReader(sent))}
 	c.frames = http2.NewFramer(nil, c.in)
 	c.frames.ReadMetaHeaders = hpack.NewDecoder(headerTableBytes, nil)
 	c.frames.MaxHeaderListSize = 300

@@ -36,6 +36,8 @@ type stream struct {
 	less       chan struct{} // closed when queued drops to queuedMax; nil unless the handler is blocked
 	finished   bool          // nothing more will be queued
 	stalledAt  time.Time     // when a sweep first saw queued data; reset to zero by any progress
+	owed       int           // the unsent part of the data that was queued at owedSince
+	owedSince  time.Time
 	trailer    []hpack.HeaderField
 
 	handling  bool // a handler or direct call is in progress
@@ -195,6 +197,7 @@ func (s *stream) sendPart() {
 	}
 	s.spend(int(size))
 	s.queued -= int(size)
+	s.owed = max(s.owed-int(size), 0)
 	s.stalledAt = time.Time{}
 	c.beginData(s.id, int(size), false)
 	for rest := int(size); rest > 0; {

@@ -6,6 +6,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
 // timeouts closes the streams of a connection whose deadline has passed or whose client has stopped reading. All
@@ -64,7 +66,7 @@ func (c *conn) sweep() {
 	c.timeouts.due, c.timeouts.sampling = time.Time{}, false
 	now := time.Now()
 	var next time.Time
-	var stalled []*stream
+	var stalled, slow []*stream
 	for _, s := range c.streams {
 		if k, ok := s.request.(*call); ok && !k.header.deadline.IsZero() {
 			if !now.Before(k.header.deadline) {
@@ -75,6 +77,8 @@ func (c *conn) sweep() {
 		}
 		if s.queued > 0 && s.checkStalled(now) {
 			stalled = append(stalled, s)
+		} else if s.queued > 0 && s.checkSlow(now) {
+			slow = append(slow, s)
 		}
 	}
 	if !next.IsZero() {
@@ -82,7 +86,14 @@ func (c *conn) sweep() {
 	}
 	c.mu.Unlock()
 	for _, s := range stalled {
-		s.dropStalled()
+		if keep := c.server.KeepStalled; keep == nil || !keep(c.socket, s.request.path()) { // may log, so conn.mu is not held
+			s.drop()
+		}
+	}
+	for _, s := range slow {
+		if drop := c.server.DropSlow; drop != nil && drop(c.socket, s.request.path()) {
+			s.drop()
+		}
 	}
 	c.flushSoon()
 }
@@ -98,16 +109,27 @@ func (s *stream) checkStalled(now time.Time) bool {
 	return limit > 0 && now.Sub(s.stalledAt) >= limit
 }
 
-// dropStalled resets a stalled stream, unless KeepStalled returns true. The caller must not hold conn.mu, because
-// KeepStalled may log.
+// checkSlow reports whether a stream still has data that was queued StallTimeout ago.
+func (s *stream) checkSlow(now time.Time) bool {
+	if s.owed == 0 {
+		s.owed, s.owedSince = s.queued, now
+	}
+	limit := s.conn.server.StallTimeout
+	return limit > 0 && now.Sub(s.owedSince) >= limit
+}
+
+// dropUnfinished closes a connection whose client has not finished a header in time.
+func (c *conn) dropUnfinished() {
+	c.report(logging.ReadTimeout)
+	c.socket.Close() // the reader then cleans up
+}
+
+// drop resets a stream whose client doesn't read enough.
 //
 // Clients report INTERNAL_ERROR as the code Internal. That code leaves the outcome of a write unknown, and etcd's
 // client resumes a watch after it.
-func (s *stream) dropStalled() {
+func (s *stream) drop() {
 	c := s.conn
-	if keep := c.server.KeepStalled; keep != nil && keep(c.socket, s.request.path()) {
-		return
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !s.closed {
