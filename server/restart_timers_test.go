@@ -116,6 +116,19 @@ func TestLiveTokenSurvivesRestartAndJoin(t *testing.T) {
 	}
 }
 
+// The users are the same after the forced start, so only the lineage exposes the token.
+func TestJWTEndsWithItsHistory(t *testing.T) {
+	t.Parallel()
+	key := filepath.Join(t.TempDir(), "key")
+	succeeds(t)(nil, os.WriteFile(key, []byte("secret"), 0o600))
+	c := newTokenCluster(t, func(cfg *Config) { cfg.AuthToken = "jwt,sign-method=HS256,ttl=1h,priv-key=" + key })
+	before := c.rootToken()
+	c.configs[0].ForceNewCluster = true
+	c.restart(t)
+	c.wantToken(0, before, rpctypes.ErrGRPCInvalidAuthToken)
+	c.wantToken(0, c.rootToken(), nil)
+}
+
 func TestTokenFileOfEarlierDay(t *testing.T) {
 	t.Parallel()
 	c := newTokenCluster(t, func(cfg *Config) { cfg.AuthTokenTTL = 3600 })

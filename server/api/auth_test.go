@@ -395,7 +395,7 @@ func TestVerifyOnlyMember(t *testing.T) {
 
 type verifyOnly struct{ token.Keeper }
 
-func (verifyOnly) Sign(string, uint64) (string, error) { return "", token.ErrVerifyOnly }
+func (verifyOnly) Sign(*auth.User, *auth.View) (string, error) { return "", token.ErrVerifyOnly }
 
 // A hash counts only in place of a password, and an unusable hash creates no user.
 func TestUserAddWithHash(t *testing.T) {

@@ -100,7 +100,7 @@ var errVerifyOnly = status.Error(codes.Unknown, token.ErrVerifyOnly.Error())
 // through the log.
 func (s *Service) token(ctx context.Context, u *auth.User, users *auth.View) (string, error) {
 	keeper := s.backend.Tokens()
-	text, err := keeper.Sign(u.Name, users.Revision())
+	text, err := keeper.Sign(u, users)
 	if errors.Is(err, token.ErrVerifyOnly) {
 		return "", errVerifyOnly
 	}

@@ -29,12 +29,12 @@ type authState struct {
 const defaultTokenTTL = 300 * time.Second
 
 // openAuth reads --auth-token and the key files that it names.
-func openAuth(set *settings.Settings, log *slog.Logger) (*authState, error) {
+func openAuth(set *settings.Settings, log *slog.Logger, lineage func() uint64) (*authState, error) {
 	ttl := time.Duration(set.AuthTokenTTL) * time.Second
 	if ttl <= 0 {
 		ttl = defaultTokenTTL
 	}
-	keeper, warnings, err := token.New(set.AuthToken, ttl)
+	keeper, warnings, err := token.New(set.AuthToken, ttl, lineage)
 	if err != nil {
 		return nil, err
 	}
@@ -46,6 +46,14 @@ func openAuth(set *settings.Settings, log *slog.Logger) (*authState, error) {
 		tokens: keeper, ttl: ttl, wake: make(chan struct{}, 1),
 		openPeerURLs: reason.OpenPeerURLs(settings.URLStrings(set.ListenPeer), verifies),
 	}, nil
+}
+
+// lineage returns the ID of the cluster's history, or 0 while that is unknown.
+func (m *Member) lineage() uint64 {
+	if r := m.published.raft.Load(); r != nil {
+		return r.Lineage()
+	}
+	return 0
 }
 
 // authChanged implements replica.Config.AuthChanged.

@@ -52,14 +52,14 @@ var _ api.Backend = (*Member)(nil)
 // New returns a Member on which Open must be called next. removed is called when this member learns that it was
 // removed from the cluster. New fails only if --auth-token is invalid.
 func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, tracer *tracing.Tracer, removed func()) (*Member, error) {
-	auth, err := openAuth(set, log)
-	if err != nil {
-		return nil, err
-	}
 	m := &Member{
-		set: set, log: log, metrics: counts, tracer: tracer, removed: removed, auth: auth, audit: newAudit(log),
+		set: set, log: log, metrics: counts, tracer: tracer, removed: removed, audit: newAudit(log),
 		backups:   make(chan struct{}, 1),
 		published: published{leaderLost: make(chan struct{}, 1)}, activity: activity.NewRegistry(),
+	}
+	var err error
+	if m.auth, err = openAuth(set, log, m.lineage); err != nil {
+		return nil, err
 	}
 	m.published.conditions.Store(condition.NoLeader, true)
 	return m, nil

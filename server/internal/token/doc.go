@@ -35,10 +35,12 @@
 //
 // # Invalidation
 //
-// A simple token records which password it was issued for and when auth was enabled; a JWT records
-// the auth revision. All of a user's tokens therefore become invalid when the password changes,
+// A member's token records which password it was issued for and when auth was enabled.
+// All of a user's tokens therefore become invalid when the password changes,
 // when the user is deleted and recreated, and when auth is disabled and re-enabled. This holds on
-// every member, including a member that learns of the change from a snapshot.
+// every member, including a member that learns of the change from a snapshot. A JWT also records the
+// lineage, so it ends at a restore. A JWT of another signer needs only an existing user, and a revision
+// that isn't older than that user's password.
 //
 // Sources: RFC 7519, RFC 8725 §3.1 (algorithm verification); etcd 3.7 auth/.
 package token

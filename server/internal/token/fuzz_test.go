@@ -49,14 +49,14 @@ func FuzzOptions(f *testing.F) {
 		if strings.Contains(spec, "/") {
 			return // a file of this machine
 		}
-		k, _, err := New(keys.spec(spec), time.Minute)
+		k, _, err := New(keys.spec(spec), time.Minute, inLineage(1))
 		if err != nil {
 			if !errors.Is(err, ErrOptions) {
 				t.Fatal(err)
 			}
 			return
 		}
-		text, err := k.Sign("bob", a.Revision())
+		text, err := k.Sign(a.User("bob"), a.Share())
 		if err != nil || text == "" {
 			return // the keeper only verifies, or needs the log
 		}

@@ -3,6 +3,7 @@ package token
 import (
 	"bytes"
 	"crypto"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -29,22 +30,32 @@ type JWT struct {
 	ttl     time.Duration
 	parser  *jwt.Parser
 	signNow func() time.Time
+	lineage func() uint64
 }
 
-// claims are etcd's. The fields are pointers so that a missing one can be told
+// claims are etcd's, and two that only members sign. etcd's fields are pointers so that a missing one can be told
 // from an empty one.
 type claims struct {
 	Username *string  `json:"username"`
 	Revision *float64 `json:"revision"`
+	// Revisions go back at a restore, so they can't show that a token is from another history or for another password.
+	Lineage uint64 `json:"holdfast_lineage,omitempty,string"`
+	Login   string `json:"holdfast_login,omitempty"` // see loginID
 	jwt.RegisteredClaims
+}
+
+// loginID changes with the user's password, and when auth is enabled again. It reveals nothing about the password,
+// because the salt in the password's hash is secret.
+func loginID(u *auth.User, v *auth.View) string {
+	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%d %d %s", v.EnabledAt(), u.Since, u.Hash)))
 }
 
 // ErrVerifyOnly: this member has no key to sign with. The text is etcd's.
 var ErrVerifyOnly = errors.New("auth: token signing attempted with verify-only key")
 
 // newJWT reads the keys that options name.
-func newJWT(options map[string]string) (*JWT, error) {
-	t := &JWT{ttl: DefaultJWTTTL, signNow: time.Now}
+func newJWT(options map[string]string, lineage func() uint64) (*JWT, error) {
+	t := &JWT{ttl: DefaultJWTTTL, signNow: time.Now, lineage: lineage}
 	if v := options["ttl"]; v != "" {
 		var err error
 		if t.ttl, err = time.ParseDuration(v); err != nil || t.ttl <= 0 {
@@ -158,12 +169,12 @@ func parsePrivate(m jwt.SigningMethod, pem []byte) (crypto.Signer, error) {
 }
 
 // Sign implements Keeper.
-func (t *JWT) Sign(user string, revision uint64) (string, error) {
+func (t *JWT) Sign(u *auth.User, v *auth.View) (string, error) {
 	if t.sign == nil {
 		return "", ErrVerifyOnly
 	}
-	r := float64(revision)
-	return jwt.NewWithClaims(t.method, claims{Username: &user, Revision: &r,
+	r := float64(v.Revision())
+	return jwt.NewWithClaims(t.method, claims{Username: &u.Name, Revision: &r, Lineage: t.lineage(), Login: loginID(u, v),
 		RegisteredClaims: jwt.RegisteredClaims{ExpiresAt: jwt.NewNumericDate(t.signNow().Add(t.ttl))},
 	}).SignedString(t.sign)
 }
@@ -178,8 +189,7 @@ func (*JWT) Assigned(state.Token) {}
 // bytes.
 const textMax = 8 << 10
 
-// Who implements Keeper. A token older than the user's password is void, even
-// for requests that need no permission.
+// Who implements Keeper. A void token is refused even for requests that need no permission.
 func (t *JWT) Who(text string, v *auth.View) (auth.Caller, error) {
 	if len(text) > textMax || strings.Count(text, ".") != 2 {
 		return auth.Caller{}, auth.ErrInvalidToken
@@ -190,12 +200,21 @@ func (t *JWT) Who(text string, v *auth.View) (auth.Caller, error) {
 		return auth.Caller{}, auth.ErrInvalidToken
 	}
 	r := *c.Revision
-	if r < 0 || r != math.Trunc(r) || r >= 1<<63 || len(*c.Username) > auth.NameBytesMax {
+	if r < 0 || r != math.Trunc(r) || r >= 1<<63 {
 		return auth.Caller{}, auth.ErrInvalidToken
 	}
-	caller := auth.Caller{Name: *c.Username, Revision: uint64(r)}
-	if u := v.User(caller.Name); u != nil && caller.Revision < u.Since {
+	u := v.User(*c.Username)
+	if u == nil || uint64(r) < u.Since || t.isOfOtherLogin(&c, u, v) {
 		return auth.Caller{}, auth.ErrInvalidToken
 	}
-	return caller, nil
+	return auth.Caller{Name: u.Name, Revision: uint64(r)}, nil
+}
+
+// isOfOtherLogin reports whether a member signed the claims in another history, or for another password. Other signers
+// omit those claims, and may choose a revision in the future.
+func (t *JWT) isOfOtherLogin(c *claims, u *auth.User, v *auth.View) bool {
+	if lineage := t.lineage(); c.Lineage != 0 && lineage != 0 && c.Lineage != lineage {
+		return true
+	}
+	return c.Login != "" && c.Login != loginID(u, v)
 }

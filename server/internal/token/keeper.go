@@ -12,10 +12,10 @@ import (
 
 // Keeper makes tokens and tells whose they are.
 type Keeper interface {
-	// Sign makes a token for a user whose password was compared at revision. ""
+	// Sign makes a token for a user whose password was compared, and is the same in v. ""
 	// without an error means that the token takes a login in the log, under a
 	// Prefix.
-	Sign(user string, revision uint64) (string, error)
+	Sign(u *auth.User, v *auth.View) (string, error)
 	// Prefix is the random part of a token that the log completes.
 	Prefix() string
 	// Assigned is called with each login that this member applies.
@@ -29,9 +29,9 @@ type Keeper interface {
 var ErrOptions = errors.New("auth: invalid auth options")
 
 // New makes the keeper that --auth-token describes: "simple", or "jwt" followed
-// by options NAME=VALUE, separated by commas. ttl is that of simple tokens. The
-// warnings name options that have no effect.
-func New(spec string, ttl time.Duration) (k Keeper, warnings []string, err error) {
+// by options NAME=VALUE, separated by commas. ttl is that of simple tokens. lineage returns
+// the ID of the cluster's history, or 0 while that is unknown. The warnings name options that have no effect.
+func New(spec string, ttl time.Duration, lineage func() uint64) (k Keeper, warnings []string, err error) {
 	kind, rest, _ := strings.Cut(spec, ",")
 	options, unknown, err := parseOptions(rest)
 	if err != nil {
@@ -41,7 +41,7 @@ func New(spec string, ttl time.Duration) (k Keeper, warnings []string, err error
 	case "simple":
 		return NewSimple(ttl), nil, nil
 	case "jwt":
-		if k, err = newJWT(options); err != nil {
+		if k, err = newJWT(options, lineage); err != nil {
 			return nil, nil, fmt.Errorf("--auth-token=jwt: %w", err)
 		}
 		return k, unknown, nil

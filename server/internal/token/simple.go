@@ -49,7 +49,7 @@ const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 const prefixLen = 23
 
 // Sign implements Keeper: a simple token needs the log.
-func (*Simple) Sign(string, uint64) (string, error) { return "", nil }
+func (*Simple) Sign(*auth.User, *auth.View) (string, error) { return "", nil }
 
 // Prefix implements Keeper.
 func (s *Simple) Prefix() string {

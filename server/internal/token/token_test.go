@@ -192,7 +192,7 @@ func (f *files) spec(s string) string { return strings.ReplaceAll(s, "@", f.dir+
 
 func (f *files) jwt(t testing.TB, spec string) *JWT {
 	t.Helper()
-	k, warnings, err := New(f.spec(spec), 0)
+	k, warnings, err := New(f.spec(spec), 0, inLineage(1))
 	if err != nil || len(warnings) > 0 {
 		t.Fatalf("%s: %v, %q", spec, err, warnings)
 	}
@@ -207,7 +207,7 @@ func TestJWT(t *testing.T) {
 		"jwt,sign-method=HS384,priv-key=@secret.key",
 	} {
 		k := f.jwt(t, spec)
-		text, err := k.Sign("bob", a.Revision())
+		text, err := k.Sign(a.User("bob"), a.Share())
 		if err != nil {
 			t.Fatalf("%s: %v", spec, err)
 		}
@@ -222,9 +222,49 @@ func TestJWT(t *testing.T) {
 			}
 		}
 		k.signNow = func() time.Time { return time.Now().Add(-time.Hour) }
-		text, err = k.Sign("bob", a.Revision())
+		text, err = k.Sign(a.User("bob"), a.Share())
 		if _, bad := k.Who(text, a.Share()); err != nil || bad != auth.ErrInvalidToken {
 			t.Errorf("%s: an expired one: %v, %v", spec, err, bad)
+		}
+	}
+}
+
+func inLineage(id uint64) func() uint64 { return func() uint64 { return id } }
+
+// The token is signed after changes that a restore loses, so its revision is ahead of the table in every case.
+func TestJWTEndsWithItsLogin(t *testing.T) {
+	k, lost := makeFiles(t).jwt(t, "jwt,sign-method=HS256,priv-key=@secret.key"), table(t)
+	password := &auth.UserPassword{Name: "bob", Hash: []byte("2")}
+	apply := func(a *auth.Table, changes ...auth.Change) {
+		for _, c := range changes {
+			if err := a.Apply(c); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	apply(lost, password, &auth.RoleAdd{Name: "a"}, &auth.RoleAdd{Name: "b"}, &auth.RoleAdd{Name: "c"})
+	text, err := k.Sign(lost.User("bob"), lost.Share())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		lineage uint64
+		changes []auth.Change
+		want    error
+	}{
+		"lagging member":                      {1, []auth.Change{password}, nil},
+		"unknown lineage":                     {0, []auth.Change{password}, nil},
+		"restore":                             {2, []auth.Change{password}, auth.ErrInvalidToken},
+		"other password at the same revision": {1, []auth.Change{&auth.UserPassword{Name: "bob", Hash: []byte("3")}}, auth.ErrInvalidToken},
+		"deleted":                             {1, []auth.Change{password, &auth.UserDelete{Name: "bob"}}, auth.ErrInvalidToken},
+		"created again":                       {1, []auth.Change{password, &auth.UserDelete{Name: "bob"}, &auth.UserAdd{Name: "bob", Hash: password.Hash}}, auth.ErrInvalidToken},
+		"auth enabled again":                  {1, []auth.Change{password, &auth.Disable{}, &auth.Enable{}}, auth.ErrInvalidToken},
+	} {
+		a := table(t)
+		apply(a, c.changes...)
+		k.lineage = inLineage(c.lineage)
+		if _, err := k.Who(text, a.Share()); err != c.want {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
 	}
 }
@@ -296,7 +336,8 @@ func TestJWTClaims(t *testing.T) {
 	}{
 		"etcd's":                      {jwt.MapClaims{"username": "bob", "revision": since}, nil},
 		"more than needed":            {jwt.MapClaims{"username": "bob", "revision": since, "x": []int{1}}, nil},
-		"from before a restore":       {jwt.MapClaims{"username": "bob", "revision": a.Revision() + 5}, nil}, // a limit in docs/tls.md
+		"revision in the future":      {jwt.MapClaims{"username": "bob", "revision": a.Revision() + 5}, nil},
+		"unknown user":                {jwt.MapClaims{"username": "zed", "revision": a.Revision()}, auth.ErrInvalidToken},
 		"no user":                     {jwt.MapClaims{"revision": since}, auth.ErrInvalidToken},
 		"user is a number":            {jwt.MapClaims{"username": 1, "revision": since}, auth.ErrInvalidToken},
 		"user is null":                {jwt.MapClaims{"username": nil, "revision": since}, auth.ErrInvalidToken},
@@ -333,10 +374,10 @@ func TestPublicKeyOnlyVerifies(t *testing.T) {
 		"jwt,sign-method=EdDSA,pub-key=@ed.pub":  "jwt,sign-method=EdDSA,priv-key=@ed.key",
 	} {
 		k := f.jwt(t, spec)
-		if _, err := k.Sign("bob", 1); !errors.Is(err, ErrVerifyOnly) {
+		if _, err := k.Sign(a.User("bob"), a.Share()); !errors.Is(err, ErrVerifyOnly) {
 			t.Errorf("%s signs: %v", spec, err)
 		}
-		text, err := f.jwt(t, signer).Sign("bob", a.Revision())
+		text, err := f.jwt(t, signer).Sign(a.User("bob"), a.Share())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -367,12 +408,12 @@ func TestNew(t *testing.T) {
 		"jwt,sign-method=ES256,sign-method=ES256,priv-key=@ec.key":       "sign-method is set twice",
 		"jwt,sign-method=ES256,priv-key=@ec.key,pub-key=@ec.pub,ttl=10s": "",
 	} {
-		_, warnings, err := New(f.spec(spec), time.Minute)
+		_, warnings, err := New(f.spec(spec), time.Minute, inLineage(1))
 		if want == "" && err != nil || want != "" && (!errors.Is(err, ErrOptions) || !strings.Contains(err.Error(), want)) || len(warnings) > 0 {
 			t.Errorf("%q: %v, %q; want %q", spec, err, warnings, want)
 		}
 	}
-	if _, warnings, err := New(f.spec("jwt,sign-method=ES256,priv-key=@ec.key,colour=red"), 0); err != nil || len(warnings) != 1 {
+	if _, warnings, err := New(f.spec("jwt,sign-method=ES256,priv-key=@ec.key,colour=red"), 0, inLineage(1)); err != nil || len(warnings) != 1 {
 		t.Errorf("unknown option: %v, %q", err, warnings)
 	}
 }
@@ -381,7 +422,7 @@ func FuzzJWT(f *testing.F) {
 	k, a := makeFiles(f).jwt(f, "jwt,sign-method=HS256,priv-key=@secret.key"), table(f)
 	// Each fuzzing process must sign the same token, because the processes exchange their seeds.
 	k.signNow = func() time.Time { return time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC) }
-	good, err := k.Sign("bob", a.Revision())
+	good, err := k.Sign(a.User("bob"), a.Share())
 	if err != nil {
 		f.Fatal(err)
 	}
