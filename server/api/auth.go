@@ -192,15 +192,11 @@ func (s *Service) RoleRevokePermission(ctx context.Context, r *pb.AuthRoleRevoke
 // inspect returns a view for a request that reads users or roles, if the caller is an administrator or aboutItself
 // permits the request.
 func (s *Service) inspect(ctx context.Context, aboutItself func(*auth.View, auth.Caller) bool) (*state.View, error) {
-	view, err := s.backend.View(ctx, true)
-	if err != nil {
-		return nil, ToGRPC(err)
-	}
-	return s.authorizeRead(ctx, view, true, func(v *state.View, c auth.Caller) error {
-		if c.Name != "" && aboutItself(v.Auth(), c) {
+	return s.authorizedView(ctx, true, func(v *auth.View, c auth.Caller) error {
+		if c.Name != "" && aboutItself(v, c) {
 			return nil
 		}
-		return v.Auth().Admin(c)
+		return v.Admin(c)
 	})
 }
 

@@ -26,6 +26,16 @@ func (s *Service) authorizeRead(ctx context.Context, view *state.View, lineariza
 	return newest, ToGRPC(s.authorizeAt(ctx, newest, check))
 }
 
+// authorizedView returns a view in which check permits the caller. A method's rule doesn't suffice for a read, because
+// the member may apply a revocation between that rule and the view.
+func (s *Service) authorizedView(ctx context.Context, linearizable bool, check func(*auth.View, auth.Caller) error) (*state.View, error) {
+	view, err := s.backend.View(ctx, linearizable)
+	if err != nil {
+		return nil, ToGRPC(err)
+	}
+	return s.authorizeRead(ctx, view, linearizable, func(v *state.View, c auth.Caller) error { return check(v.Auth(), c) })
+}
+
 // authorizeAt checks the permission in one view.
 func (s *Service) authorizeAt(ctx context.Context, view *state.View, check func(*state.View, auth.Caller) error) error {
 	c, err := s.authorizer.caller(ctx, view.Auth())
@@ -35,8 +45,9 @@ func (s *Service) authorizeAt(ctx context.Context, view *state.View, check func(
 	return check(view, c)
 }
 
-// authorizeWrite checks a command's permission before it is proposed, and returns its caller. For keys and
-// leases, this early check only keeps denied commands out of the log: the state machine makes the authoritative check.
+// authorizeWrite checks a command's permission before it is proposed, and returns its caller. For keys, this early
+// check only keeps denied commands out of the log: the state machine makes the authoritative check. Apply doesn't check
+// the caller of a grant, nor the token in a revocation by an administrator or of a lease without keys.
 func (s *Service) authorizeWrite(ctx context.Context, body state.Body) (auth.Caller, error) {
 	markChecked(ctx)
 	switch body.(type) {
@@ -45,6 +56,10 @@ func (s *Service) authorizeWrite(ctx context.Context, body state.Body) (auth.Cal
 	}
 	if !s.backend.Auth().Enabled() {
 		return auth.Caller{}, nil
+	}
+	switch body.(type) {
+	case *state.LeaseGrantRequest, *state.LeaseRevokeRequest:
+		return s.authorizer.confirm(ctx, checkUser)
 	}
 	return s.authorizer.require(ctx, func(v *auth.View, c auth.Caller) error { return state.PermitKeys(v, c, body) })
 }

@@ -151,6 +151,14 @@ func (a authorizer) readSession(ctx context.Context, key, end []byte) (session a
 func checkLogin(v *auth.View, c auth.Caller) error { return v.Login(c) }
 func checkAdmin(v *auth.View, c auth.Caller) error { return v.Admin(c) }
 
+// checkUser is checkLogin for a change. It also refuses a certificate whose user doesn't exist.
+func checkUser(v *auth.View, c auth.Caller) error {
+	if c.Name != "" && v.User(c.Name) == nil {
+		return auth.ErrDenied
+	}
+	return v.Login(c)
+}
+
 // callerKey is the key of the caller in the context of Backend.Propose.
 type callerKey struct{}
 

@@ -20,9 +20,9 @@ import (
 // MemberList lists the members, with the names and client URLs that they have
 // published.
 func (s *Service) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	view, err := s.backend.View(ctx, r.Linearizable)
+	view, err := s.authorizedView(ctx, r.Linearizable, checkLogin)
 	if err != nil {
-		return nil, ToGRPC(err)
+		return nil, err
 	}
 	return &pb.MemberListResponse{Header: s.header(0), Members: membersPB(view.Members())}, nil
 }

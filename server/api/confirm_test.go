@@ -2,16 +2,22 @@ package api
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/mvcc"
 )
 
 // internal/test/guarantees tests every call at a real member that lags. These tests cover the cases that it can't stage.
@@ -101,8 +107,133 @@ func TestLaggingMemberLearnsThatAuthIsOn(t *testing.T) {
 	}
 }
 
-// Without a quorum, administration fails with an error that isn't final. No other request has gained a quorum round.
-func TestOnlyAdministrationConfirmsItsCaller(t *testing.T) {
+// changesWithAuth returns the changes for which a quorum confirms the caller only while auth is on.
+func changesWithAuth() map[string]guardedCall {
+	return map[string]guardedCall{
+		"grant a lease":   guarded(pb.Lease_LeaseGrant_FullMethodName, (*Service).LeaseGrant, &pb.LeaseGrantRequest{TTL: 5}),
+		"revoke a lease":  guarded(pb.Lease_LeaseRevoke_FullMethodName, (*Service).LeaseRevoke, &pb.LeaseRevokeRequest{ID: 1}),
+		"move the leader": guarded(pb.Maintenance_MoveLeader_FullMethodName, (*Service).MoveLeader, &pb.MoveLeaderRequest{TargetID: 8}),
+	}
+}
+
+func TestChangesConfirmTheirCallerOnlyWithAuth(t *testing.T) {
+	for name, call := range changesWithAuth() {
+		s := newTester(t)
+		s.apply(&state.LeaseGrantRequest{ID: 1, TTL: 5})
+		if err := call(as(""), s.b); err != nil || s.b.views[1] > 0 {
+			t.Errorf("%s without auth: %v, after %d quorum rounds", name, err, s.b.views[1])
+		}
+		s.authOn()
+		follower := s.follower()
+		s.apply(&auth.UserPassword{Name: "root"})
+		before := s.b.proposals()
+		if err := call(as("root"), follower); err != rpctypes.ErrGRPCInvalidAuthToken || s.b.proposals() > before {
+			t.Errorf("%s with an old password: %v, after %d proposals", name, err, s.b.proposals()-before)
+		}
+	}
+}
+
+// catchingUp is a follower that applies all entries as soon as a request uses its state.
+type catchingUp struct{ *staleFollower }
+
+func (b catchingUp) View(ctx context.Context, linearizable bool) (*state.View, error) {
+	b.stale = nil
+	return b.staleFollower.View(ctx, linearizable)
+}
+
+func (b catchingUp) Backup(context.Context) (Backup, error) {
+	b.stale = nil
+	return &fakeBackup{}, nil
+}
+
+func (b catchingUp) Propose(ctx context.Context, body state.Body) (*state.Result, error) {
+	b.stale = nil
+	return b.staleFollower.Propose(ctx, body)
+}
+
+func TestReadIsAuthorizedAgainstItsView(t *testing.T) {
+	for name, call := range map[string]guardedCall{
+		"hash":             guarded(pb.Maintenance_Hash_FullMethodName, (*Service).Hash, &pb.HashRequest{}),
+		"hash of the keys": guarded(pb.Maintenance_HashKV_FullMethodName, (*Service).HashKV, &pb.HashKVRequest{}),
+		"alarms":           guarded(pb.Maintenance_Alarm_FullMethodName, (*Service).Alarm, &pb.AlarmRequest{}),
+		"members":          guarded(pb.Cluster_MemberList_FullMethodName, (*Service).MemberList, &pb.MemberListRequest{}),
+		"TTL":              guarded(pb.Lease_LeaseTimeToLive_FullMethodName, (*Service).LeaseTimeToLive, &pb.LeaseTimeToLiveRequest{ID: 1}),
+		"downgrade":        guarded(pb.Maintenance_Downgrade_FullMethodName, (*Service).Downgrade, &pb.DowngradeRequest{Action: pb.DowngradeRequest_CANCEL}),
+		"snapshot": func(ctx context.Context, b Backend) error {
+			return NewGuard(b).Stream(nil, &silentStream{ctx: ctx}, &grpc.StreamServerInfo{FullMethod: pb.Maintenance_Snapshot_FullMethodName},
+				func(_ any, stream grpc.ServerStream) error {
+					return NewService(b).Snapshot(nil, &grpc.GenericServerStream[pb.SnapshotRequest, pb.SnapshotResponse]{ServerStream: stream})
+				})
+		},
+	} {
+		s := newTester(t)
+		beforeAuth := catchingUp{s.follower()}
+		s.authOn()
+		if err := call(as(""), beforeAuth); err != rpctypes.ErrGRPCUserEmpty {
+			t.Errorf("%s without a login: %v", name, err)
+		}
+		beforePassword := catchingUp{s.follower()}
+		s.apply(&auth.UserPassword{Name: "root"})
+		if err := call(as("root"), beforePassword); err != rpctypes.ErrGRPCInvalidAuthToken {
+			t.Errorf("%s with an old password: %v", name, err)
+		}
+	}
+}
+
+func TestGrantAtMemberThatLearnsThatAuthIsOn(t *testing.T) {
+	for user, c := range map[string]struct {
+		want   error
+		leases int
+	}{"": {rpctypes.ErrGRPCUserEmpty, 0}, "eve": {nil, 1}} {
+		s := newTester(t)
+		follower := catchingUp{s.follower()}
+		s.authOn()
+		err := changesWithAuth()["grant a lease"](as(user), follower)
+		if leases := s.b.state.View().LeaseCount(); err != c.want || leases != c.leases {
+			t.Errorf("a grant by %q: %v, and %d leases", user, err, leases)
+		}
+	}
+}
+
+func TestWithdrawalDeletesNoKey(t *testing.T) {
+	s := newTester(t)
+	s.authOn()
+	s.apply(&state.LeaseGrantRequest{ID: 1, TTL: 5})
+	s.apply(&mvcc.PutRequest{Key: []byte("k"), Lease: 1})
+	s.svc.withdrawLease(t.Context(), 1)
+	if len(s.b.state.View().LeaseKeys(1)) != 1 {
+		t.Error("the lease's key is deleted")
+	}
+}
+
+func TestRevocationOutlastsItsClient(t *testing.T) {
+	s := newTester(t)
+	s.authOn()
+	s.apply(&state.LeaseGrantRequest{ID: 1, TTL: 5})
+	ctx, cancel := context.WithCancel(as("eve"))
+	cancel()
+	if err := changesWithAuth()["revoke a lease"](ctx, s.b); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCertificateOfDeletedUserChangesNoLease(t *testing.T) {
+	s := newTester(t)
+	s.b.limits.CertUsers = true
+	s.authOn()
+	s.apply(&state.LeaseGrantRequest{ID: 1, TTL: 5})
+	s.apply(&auth.UserDelete{Name: "eve"})
+	chains := [][]*x509.Certificate{{{Subject: pkix.Name{CommonName: "eve"}}}}
+	ctx := peer.NewContext(as(""), &peer.Peer{AuthInfo: credentials.TLSInfo{State: tls.ConnectionState{VerifiedChains: chains}}})
+	for _, name := range []string{"grant a lease", "revoke a lease"} {
+		if err := changesWithAuth()[name](ctx, s.b); err != rpctypes.ErrGRPCPermissionDenied {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// Without a quorum, administration fails with an error that isn't final. Writes of keys and stale reads need no extra round.
+func TestCallsWithoutQuorum(t *testing.T) {
 	s := newTester(t)
 	s.authOn()
 	follower := s.follower()
@@ -118,7 +249,6 @@ func TestOnlyAdministrationConfirmsItsCaller(t *testing.T) {
 		"put":    guarded(pb.KV_Put_FullMethodName, (*Service).Put, &pb.PutRequest{Key: key}),
 		"delete": guarded(pb.KV_DeleteRange_FullMethodName, (*Service).DeleteRange, &pb.DeleteRangeRequest{Key: key}),
 		"txn":    guarded(pb.KV_Txn_FullMethodName, (*Service).Txn, &pb.TxnRequest{Success: ops(put("k", ""))}),
-		"grant":  guarded(pb.Lease_LeaseGrant_FullMethodName, (*Service).LeaseGrant, &pb.LeaseGrantRequest{TTL: 5}),
 		"read":   guarded(pb.KV_Range_FullMethodName, (*Service).Range, &pb.RangeRequest{Key: key, Serializable: true}),
 		"status": guarded(pb.Maintenance_Status_FullMethodName, (*Service).Status, &pb.StatusRequest{}),
 		"hash":   guarded(pb.Maintenance_HashKV_FullMethodName, (*Service).HashKV, &pb.HashKVRequest{}),

@@ -44,8 +44,8 @@
 // response is withheld if the method omitted that check. A token or a verified client certificate
 // identifies the caller (caller.go, package token).
 //
-// A read is authorized against the view that it reads. A command is authorized before it is
-// proposed and again when it is applied; only the second check is authoritative. A lagging member
+// A read is authorized against the view that it reads. A write of keys is authorized when it is applied;
+// for any other change, a quorum confirms the caller first. A lagging member
 // doesn't reject a request based on its stale state: it first performs a linearizable read. A watch
 // is authorized when it is created and whenever users or permissions change, even between the
 // commands of one entry.

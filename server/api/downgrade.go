@@ -32,8 +32,8 @@ func (s *Service) Downgrade(ctx context.Context, r *pb.DowngradeRequest) (*pb.Do
 		}
 		return nil, rpctypes.ErrGRPCInvalidDowngradeTargetVersion
 	case pb.DowngradeRequest_CANCEL:
-		if _, err := s.backend.View(ctx, true); err != nil {
-			return nil, ToGRPC(err)
+		if _, err := s.authorizedView(ctx, true, checkAdmin); err != nil {
+			return nil, err
 		}
 		return &pb.DowngradeResponse{Header: s.headerNow(), Version: clusterRelease}, nil
 	default:

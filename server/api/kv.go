@@ -119,12 +119,12 @@ func (s *Service) reserveForWrite(ctx context.Context, request any, body state.B
 	if memory == nil {
 		return nil
 	}
-	if _, err := s.authorizeWrite(ctx, body); err != nil {
-		return nil // propose refuses it, in etcd's order of errors; the size of the keys stays secret
-	}
 	view, err := s.backend.View(ctx, false)
 	if err != nil {
 		return ToGRPC(err)
+	}
+	if _, err := s.authorizeWrite(ctx, body); err != nil {
+		return nil // propose refuses it, in etcd's order of errors; the size of the keys stays secret
 	}
 	if err := s.reserveMemory(ctx, view, request); err != nil {
 		return err

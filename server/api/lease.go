@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -41,15 +40,33 @@ func (s *Service) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.
 }
 
 func (s *Service) grant(ctx context.Context, id, ttl int64) (*pb.LeaseGrantResponse, error) {
+	open := !s.backend.Auth().Enabled()
 	res, err := s.propose(ctx, &state.LeaseGrantRequest{ID: id, TTL: ttl})
 	if err != nil {
 		return nil, err
 	}
+	// A lagging member may learn only with the grant that auth is on. This check saves clusters without auth a quorum round.
+	if open {
+		if _, err := s.authorizer.require(ctx, checkUser); err != nil {
+			s.withdrawLease(ctx, id)
+			return nil, ToGRPC(err)
+		}
+	}
 	return &pb.LeaseGrantResponse{Header: s.header(res.Revision), ID: res.Lease.ID, TTL: res.Lease.TTL}, nil
+}
+
+// withdrawLease revokes a lease that was granted to an unauthorized caller. The command's caller has no permission for
+// any key, so apply refuses the command if a client has attached a key since.
+func (s *Service) withdrawLease(ctx context.Context, id int64) {
+	outdated := auth.Caller{Name: "(withdrawn grant)", Revision: 1}
+	_, _ = s.backend.Propose(withCaller(context.WithoutCancel(ctx), outdated), &state.LeaseRevokeRequest{ID: id}) // else the lease expires
 }
 
 // LeaseRevoke ends a lease and deletes its keys.
 func (s *Service) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
+	if s.backend.Auth().Enabled() {
+		ctx = context.WithoutCancel(ctx) // a client that revokes its lease as it exits may not wait for the quorum round
+	}
 	res, err := s.propose(ctx, &state.LeaseRevokeRequest{ID: r.ID})
 	if err != nil {
 		return nil, err
@@ -60,28 +77,21 @@ func (s *Service) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*p
 // LeaseTimeToLive returns the remaining time of a lease, which the leader
 // knows, and on request its keys. A lease that doesn't exist has TTL -1.
 func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	markChecked(ctx)
-	if s.backend.Auth().Enabled() {
-		if _, err := s.authorizer.require(ctx, checkLogin); err != nil {
-			return nil, ToGRPC(err)
-		}
-	}
 	ttl, granted, err := s.backend.TimeToLive(ctx, r.ID)
 	if err != nil {
 		return nil, ToGRPC(err)
+	}
+	// The TTL is the leader's, so the permission and the keys need a view that is at least as new. That also holds
+	// while this member has auth off, because the member may not have applied AuthEnable.
+	view, err := s.authorizedView(ctx, true, checkLogin)
+	if err != nil {
+		return nil, err
 	}
 	resp := &pb.LeaseTimeToLiveResponse{ID: r.ID, TTL: ttl, GrantedTTL: granted}
 	if ttl < 0 {
 		resp.TTL, resp.GrantedTTL = -1, 0
 	} else if r.Keys {
-		// Read linearizably, so that the keys are at least as new as the leader's TTL.
-		view, err := s.backend.View(ctx, true)
-		if err != nil {
-			return nil, ToGRPC(err)
-		}
-		view, err = s.authorizeRead(ctx, view, true, func(v *state.View, c auth.Caller) error {
-			return cmp.Or(v.Auth().Login(c), v.PermitLease(c, auth.Read, r.ID))
-		})
+		view, err = s.authorizeRead(ctx, view, true, func(v *state.View, c auth.Caller) error { return v.PermitLease(c, auth.Read, r.ID) })
 		if err != nil {
 			return nil, err
 		}

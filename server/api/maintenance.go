@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/holdfast-db/holdfast/internal/health/reason"
+	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
@@ -76,9 +77,9 @@ func (s *Service) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVRe
 		return nil, err
 	}
 	defer done()
-	view, err := s.backend.View(ctx, false)
+	view, err := s.authorizedView(ctx, false, checkAdmin)
 	if err != nil {
-		return nil, ToGRPC(err)
+		return nil, err
 	}
 	hash, compacted, revision, err := view.KV.HashKV(r.Revision)
 	if err != nil {
@@ -100,9 +101,9 @@ func (s *Service) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse
 		return nil, err
 	}
 	defer done()
-	view, err := s.backend.View(ctx, false)
+	view, err := s.authorizedView(ctx, false, checkAdmin)
 	if err != nil {
-		return nil, ToGRPC(err)
+		return nil, err
 	}
 	hash, _, _, err := view.KV.HashKV(0)
 	if err != nil {
@@ -117,6 +118,11 @@ func (s *Service) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.
 	st := s.backend.Status()
 	if uint64(st.Raft.Leader) != st.Member {
 		return nil, rpctypes.ErrGRPCNotLeader
+	}
+	if s.backend.Auth().Enabled() { // otherwise a leader that is too busy for a read can still be relieved
+		if _, err := s.confirmAdmin(ctx); err != nil {
+			return nil, ToGRPC(err)
+		}
 	}
 	if err := s.backend.MoveLeader(ctx, r.TargetID); err != nil {
 		return nil, ToGRPC(err)
@@ -159,6 +165,9 @@ func (s *Service) alarms(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResp
 	view, err := s.backend.View(confirming, true)
 	if err != nil && listsOwn {
 		view, err = s.backend.View(ctx, false)
+	}
+	if err == nil {
+		err = s.authorizeAt(ctx, view, func(v *state.View, c auth.Caller) error { return v.Auth().Login(c) })
 	}
 	if err != nil {
 		return nil, ToGRPC(err)

@@ -22,9 +22,6 @@ func (s *Service) session(ctx context.Context, lease int64) (int64, error) {
 	if lease != 0 {
 		return lease, nil
 	}
-	if _, err := s.authorizer.require(ctx, checkLogin); err != nil {
-		return 0, ToGRPC(err)
-	}
 	resp, err := s.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: sessionTTL})
 	return resp.GetID(), err
 }

@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// rule says who may call a method while auth is on.
+// rule says who may call a method while auth is on. The member's own state decides, before the method runs. A method
+// that changes or reads the cluster's state therefore checks its caller again (authorize.go).
 type rule uint8
 
 const (
@@ -26,8 +27,7 @@ const (
 	anyone
 	// users permits authenticated callers.
 	users
-	// admins permits users with the root role, by this member's state. A method that changes the cluster also calls
-	// Service.confirmAdmin.
+	// admins permits users with the root role.
 	admins
 	// byRequest leaves the decision to the method, which must call Service.authorizeRead, Service.propose or another
 	// function that calls markChecked. Otherwise its response is withheld.
@@ -48,7 +48,7 @@ var rules = map[string]rule{
 	pb.Lease_LeaseGrant_FullMethodName:      users,
 	pb.Lease_LeaseRevoke_FullMethodName:     byRequest,
 	pb.Lease_LeaseKeepAlive_FullMethodName:  byRequest,
-	pb.Lease_LeaseTimeToLive_FullMethodName: byRequest,
+	pb.Lease_LeaseTimeToLive_FullMethodName: users,
 	pb.Lease_LeaseLeases_FullMethodName:     byRequest,
 
 	pb.Cluster_MemberAdd_FullMethodName:     admins,

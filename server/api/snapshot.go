@@ -40,6 +40,10 @@ func (s *Service) Snapshot(_ *pb.SnapshotRequest, conn SnapshotConn) (err error)
 			err = ToGRPC(closeErr)
 		}
 	}()
+	// Backup may have waited for other backups. The applied users are at least as new as the backup's view.
+	if _, err := s.authorizer.require(conn.Context(), checkAdmin); err != nil {
+		return ToGRPC(err)
+	}
 	setLineageHeader(conn.Context(), s.backend.Status().Lineage)
 	pieces, stop := readAhead(backup)
 	defer stop()

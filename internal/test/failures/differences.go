@@ -105,10 +105,10 @@ var differences = []difference{{
 	"can block or time out",
 	"is refused as usual",
 }, {
-	`(hung|cut-off)-leader`, `Maintenance.MoveLeader`, stillLeads, stillLeads,
+	`(hung|cut-off)-leader`, `Maintenance.MoveLeader`, stillLeads + `|FailedPrecondition "not leader" after a timeout`, stillLeads,
 	"`MoveLeader` to a leader that is about to step down",
 	"succeeds, or `not leader`",
-	"the same results, but the leader may step down at another moment",
+	"the same results; with a login, the call first waits for a quorum",
 }, {
 	`learner`, `Health\..*`, `succeeds early`, `FailedPrecondition "rpc not supported for learner" early`,
 	"gRPC health checks at a learner",

@@ -17,7 +17,7 @@
 //
 // # Leniencies
 //
-//   - A call that needs a quorum only for its data may accept or refuse a former user, because the test can't tell whether
+//   - A renewal needs a quorum only for its data, and may accept or refuse a former user, because the test can't tell whether
 //     the call arrived before the follower caught up.
 //   - Calls are repeated, so most changes name a missing or an existing object, and fail once they are applied. A change
 //     that has no such form is sent only where it must have no effect.

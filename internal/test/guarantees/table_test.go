@@ -82,28 +82,26 @@ func table(s *scene) []row {
 
 		{pb.Watch_Watch_FullMethodName, "", member, member, reads(watch, s.watchStart)},
 
-		{pb.Lease_LeaseGrant_FullMethodName, "", quorum, member, sends(&pb.LeaseGrantRequest{ID: keptLease, TTL: hour})},
-		{pb.Lease_LeaseRevoke_FullMethodName, "", quorum, quorum, destroys(&pb.LeaseRevokeRequest{ID: keptLease}, deleted, demoted)},
-		// Apply accepts a revocation by any user with the role root, and doesn't check the age of the token.
-		{pb.Lease_LeaseRevoke_FullMethodName, "of a lease without keys or with an administrator's old password", quorum, member,
-			sends(&pb.LeaseRevokeRequest{ID: missingID})},
+		{pb.Lease_LeaseGrant_FullMethodName, "", quorum, quorum, sends(&pb.LeaseGrantRequest{ID: keptLease, TTL: hour})},
+		{pb.Lease_LeaseRevoke_FullMethodName, "", quorum, quorum, destroys(&pb.LeaseRevokeRequest{ID: keptLease}, deleted, rekeyed, demoted)},
+		{pb.Lease_LeaseRevoke_FullMethodName, "of a missing lease", quorum, quorum, sends(&pb.LeaseRevokeRequest{ID: missingID})},
 		{pb.Lease_LeaseKeepAlive_FullMethodName, "", quorum, member,
 			reads(&pb.LeaseKeepAliveRequest{ID: revokedLease}, func(r *pb.LeaseKeepAliveResponse) any { return r.TTL })},
-		{pb.Lease_LeaseTimeToLive_FullMethodName, "without the keys", quorum, member,
+		{pb.Lease_LeaseTimeToLive_FullMethodName, "without the keys", quorum, quorum,
 			reads(&pb.LeaseTimeToLiveRequest{ID: revokedLease}, func(r *pb.LeaseTimeToLiveResponse) any { return r.GrantedTTL })},
 		{pb.Lease_LeaseTimeToLive_FullMethodName, "with the keys", quorum, quorum,
 			reads(&pb.LeaseTimeToLiveRequest{ID: keptLease, Keys: true}, func(r *pb.LeaseTimeToLiveResponse) any { return len(r.Keys) })},
-		{pb.Lease_LeaseTimeToLive_FullMethodName, "of a missing lease", quorum, member, sends(&pb.LeaseTimeToLiveRequest{ID: missingID, Keys: true})},
+		{pb.Lease_LeaseTimeToLive_FullMethodName, "of a missing lease", quorum, quorum, sends(&pb.LeaseTimeToLiveRequest{ID: missingID, Keys: true})},
 		{pb.Lease_LeaseLeases_FullMethodName, "", quorum, quorum, reads(&pb.LeaseLeasesRequest{}, func(r *pb.LeaseLeasesResponse) any { return len(r.Leases) })},
 
 		{pb.Cluster_MemberAdd_FullMethodName, "", quorum, quorum, sends(&pb.MemberAddRequest{PeerURLs: peerURLs})},
 		{pb.Cluster_MemberRemove_FullMethodName, "", quorum, quorum, sends(&pb.MemberRemoveRequest{ID: missingID})},
 		{pb.Cluster_MemberUpdate_FullMethodName, "", quorum, quorum, sends(&pb.MemberUpdateRequest{ID: missingID, PeerURLs: peerURLs})},
 		{pb.Cluster_MemberPromote_FullMethodName, "", quorum, quorum, sends(&pb.MemberPromoteRequest{ID: missingID})},
-		{pb.Cluster_MemberList_FullMethodName, "with `linearizable`", quorum, member, reads(&pb.MemberListRequest{Linearizable: true}, members)},
+		{pb.Cluster_MemberList_FullMethodName, "with `linearizable`", quorum, quorum, reads(&pb.MemberListRequest{Linearizable: true}, members)},
 		{pb.Cluster_MemberList_FullMethodName, "without `linearizable`", member, member, reads(&pb.MemberListRequest{}, members)},
 
-		{pb.Maintenance_Alarm_FullMethodName, "to list the alarms", quorum, member, sends(&pb.AlarmRequest{})},
+		{pb.Maintenance_Alarm_FullMethodName, "to list the alarms", quorum, quorum, sends(&pb.AlarmRequest{})},
 		{pb.Maintenance_Alarm_FullMethodName, "to raise an alarm", quorum, quorum, destroys(noSpace(pb.AlarmRequest_ACTIVATE), deleted, rekeyed, demoted)},
 		{pb.Maintenance_Alarm_FullMethodName, "to disarm an alarm", quorum, quorum, sends(noSpace(pb.AlarmRequest_DEACTIVATE))},
 		{pb.Maintenance_Status_FullMethodName, "", member, member, reads(&pb.StatusRequest{}, age[*pb.StatusResponse](s))},
@@ -112,8 +110,9 @@ func table(s *scene) []row {
 		{pb.Maintenance_HashKV_FullMethodName, "", member, member, reads(&pb.HashKVRequest{}, age[*pb.HashKVResponse](s))},
 		{pb.Maintenance_Snapshot_FullMethodName, "", member, member,
 			reads(&pb.SnapshotRequest{}, func(r *pb.SnapshotResponse) any { return bytes.Contains(r.Blob, newValue) })},
-		{pb.Maintenance_MoveLeader_FullMethodName, "", member, member, sends(&pb.MoveLeaderRequest{TargetID: missingID})},
-		{pb.Maintenance_Downgrade_FullMethodName, "to cancel", quorum, member, sends(&pb.DowngradeRequest{Action: pb.DowngradeRequest_CANCEL})},
+		// A follower refuses at once. The tests of server/api cover a leader whose state lags.
+		{pb.Maintenance_MoveLeader_FullMethodName, "at a follower", member, member, sends(&pb.MoveLeaderRequest{TargetID: missingID})},
+		{pb.Maintenance_Downgrade_FullMethodName, "to cancel", quorum, quorum, sends(&pb.DowngradeRequest{Action: pb.DowngradeRequest_CANCEL})},
 		{pb.Maintenance_Downgrade_FullMethodName, "to validate or enable", none, member, sends(&pb.DowngradeRequest{Version: "3.6"})},
 
 		{pb.Auth_AuthEnable_FullMethodName, "", quorum, quorum, sends(&pb.AuthEnableRequest{})},
