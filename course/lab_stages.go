@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/lab"
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/internal/base/userfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
@@ -129,7 +129,7 @@ func openLabRun(dir, name string, seed uint32) (*lab.Workspace, lab.Check, error
 }
 
 func readLabScenario(name string) (string, error) {
-	data, err := os.ReadFile(name)
+	data, err := userfile.Read(name)
 	if err != nil {
 		return "", err
 	}

@@ -25,6 +25,7 @@ func runAsHoldfastd(args string) (string, error) {
 
 func TestMistakesNameTheIntendedCommand(t *testing.T) {
 	t.Setenv("HOLDFAST_ENDPOINTS", proc.UnusedAddress(t))
+	t.Chdir(t.TempDir())
 	for args, want := range map[string]string{
 		"history /app/x":        `"holdfastd kv history KEY"`,
 		"history check f":       "install the full program",
@@ -70,6 +71,15 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 		"user add :pw":              "name is empty",
 		"role grant r":              "grant-permission",
 
+		"del k -dry-run":                     "write two dashes",
+		"put k v -dryrun":                    "would be read as -d ryrun",
+		"backup s3://bucket/dir":             `"s3:" begins a URL`,
+		"backup --follow host:/dir":          `"host:" begins a URL`,
+		"snapshot save gs://bucket/a.db":     "begins a URL",
+		"migrate prepare s3://bucket/dir":    "begins a URL",
+		"support --file s3://bucket/a":       "begins a URL",
+		"restore a.db --data-dir s3://b/dir": "begins a URL",
+
 		"role grant-permission r all k":             "read, write or readwrite",
 		"role grant-permission r read z a":          "range is empty",
 		"role grant-permission r read a z --prefix": "only one of them",
@@ -94,6 +104,8 @@ func TestNearMissesWork(t *testing.T) {
 		{"put /env/A 1", "revision 4"},
 		{"elect /env --leader", "/env/A, which has no lease"},
 		{"kv export /env -o properties", "export the prefix /env/"},
+		{"put s3://key s3://value", "revision 5"},
+		{"backup ./s3://dir", "s3:"},
 		{"export x.yaml", `"holdfastd kv export PREFIX`},
 		{"import x.yaml --data-dir d", `"holdfastd kv import FILE"`}, // succeeds, so the file is still a snapshot
 	} {

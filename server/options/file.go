@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -17,11 +16,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/internal/base/userfile"
 )
-
-// fileBytesMax limits the size of a configuration file, so that a wrong path (a
-// device, a log) is an error.
-const fileBytesMax = 1 << 20
 
 // readFile sets options from the configuration file: YAML or JSON. Errors name
 // the file and the key.
@@ -29,17 +25,10 @@ func (s *Set) readFile() error {
 	if s.File == "" {
 		return nil
 	}
-	info, err := os.Stat(s.File)
+	content, err := userfile.Read(s.File)
 	if err != nil && beginsWithTilde(s.File) {
 		return fmt.Errorf("--config-file: %w; %s", err, tildeRemedy(s.File))
 	} else if err != nil {
-		return fmt.Errorf("--config-file: %w", err)
-	}
-	if info.Size() > fileBytesMax {
-		return fmt.Errorf("--config-file: %s has %d bytes; a configuration file may have at most %d", s.File, info.Size(), fileBytesMax)
-	}
-	content, err := os.ReadFile(s.File)
-	if err != nil {
 		return fmt.Errorf("--config-file: %w", err)
 	}
 	if err := s.readYAML(s.File, content); err != nil {
@@ -78,7 +67,7 @@ func (s *Set) readYAML(path string, content []byte) error {
 // parseYAML reads keys and values.
 func parseYAML(text string) (tree map[string]any, err error) {
 	lines := strings.Split(text, "\n")
-	if err := checkCharacters(lines); err != nil {
+	if err := cmp.Or(checkCharacters(lines), checkAliases(text)); err != nil {
 		return nil, err
 	}
 	asJSON, err := toJSON(text)

@@ -225,9 +225,12 @@ func TestParseErrors(t *testing.T) {
 		{"", "", "grpc-keepalive-timeout: 1.5", "conf.yaml: grpc-keepalive-timeout: invalid value: 1.5: a duration must be an integer"},
 		{"", "", "- a", "conf.yaml: line 1: not a mapping of keys to values"},
 		{"", "", "discovery: /x", "conf.yaml: discovery: etcd has removed v2 discovery"},
-		{"--config-file /does/not/exist", "", "", "--config-file: stat /does/not/exist: no such file"},
-		{"", "ETCD_CONFIG_FILE=/does/not/exist", "", "--config-file: stat /does/not/exist: no such file"},
-		{"--config-file /dev/zero", "", strings.Repeat("#", fileBytesMax+1), "a configuration file may have at most"},
+		{"--config-file /does/not/exist", "", "", "--config-file: open /does/not/exist: no such file"},
+		{"", "ETCD_CONFIG_FILE=/does/not/exist", "", "--config-file: open /does/not/exist: no such file"},
+		{"", "", strings.Repeat("#", 1<<20+1), "exceeds the limit of 1 MiB"},
+		{"--config-file /dev/zero", "", "", "exceeds the limit of 1 MiB"},
+		{"", "", "name: &a " + strings.Repeat("x", 100_000) + "\nb: &b [*a, *a, *a, *a, *a]\nc: [*b, *b, *b, *b]", "use fewer aliases"},
+		{"--data-dir s3://bucket/data", "", "", `--data-dir: "s3:" begins a URL`},
 	} {
 		_, err := parse(t, c.args, c.environ, c.file)
 		if err == nil || !strings.Contains(err.Error(), c.want) {

@@ -241,6 +241,9 @@ func (s *Set) refuse() error {
 		if r.Class == Refused && r.asks() {
 			return fmt.Errorf("%s: %s; %s", r.spelling(), r.Why, r.removal())
 		}
+		if err := r.checkLocalDir(); err != nil {
+			return fmt.Errorf("%s: %w", r.spelling(), err)
+		}
 	}
 	// etcd's sample file has "proxy" here, and etcd doesn't check it in files.
 	if r := s.byName["discovery-fallback"]; r.value.String() == "proxy" && r.origin.Kind != FromFile {

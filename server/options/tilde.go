@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/base/userfile"
 )
 
 // A shell expands "~" only at the start of a word, so not in --data-dir=~/hf, and nothing expands it in a file. The
@@ -14,6 +16,17 @@ func beginsWithTilde(path string) bool { return path == "~" || strings.HasPrefix
 
 func (r *row) isPath() bool {
 	return strings.HasSuffix(r.Name, "-dir") || strings.HasSuffix(r.Name, "-file") || r.Name == "log-outputs"
+}
+
+// checkLocalDir refuses a URL in place of a directory, unless a member may already have its data under that name.
+func (r *row) checkLocalDir() error {
+	if !strings.HasSuffix(r.Name, "-dir") {
+		return nil
+	}
+	if _, err := os.Stat(r.text); err == nil {
+		return nil
+	}
+	return userfile.CheckLocal(r.text)
 }
 
 func (r *row) tildeWarning() string {

@@ -100,3 +100,13 @@ func TestDirectoriesOfEarlierReleasesStay(t *testing.T) {
 		}
 	}
 }
+
+func TestExistingDirectoryMayLookLikeURL(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.MkdirAll("file:/data", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := parse(t, "--data-dir file:///data", "", ""); err != nil {
+		t.Error(err)
+	}
+}

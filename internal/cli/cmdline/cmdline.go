@@ -33,8 +33,10 @@ func Execute(root *cobra.Command, args []string) error {
 	if err := CheckCommand(root, full); err != nil {
 		return err
 	}
+	if err := checkDashes(root, full); err != nil {
+		return err
+	}
 	warnOfSnapshot(root, full)
-	warnOfOneDash(root, full)
 	root.SetArgs(full)
 	err := root.Execute()
 	if err == nil || full[0] != "serve" || cli.ExitCode(err) != cli.ExitUsage {

@@ -36,6 +36,7 @@ func Assemble(root *cobra.Command, groups ...[]*cobra.Command) {
 	readDecimal(root)
 	addAliases(root)
 	root.SetFlagErrorFunc(explainFlag)
+	root.PersistentPreRunE = checkPaths
 }
 
 func printHelp(cmd *cobra.Command, _ []string) {

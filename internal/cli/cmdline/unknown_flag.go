@@ -109,12 +109,12 @@ func explainServerFlag(err error) error {
 	return err
 }
 
-// warnOfOneDash warns of a long flag with one dash that pflag accepts as a shorthand with a value: -dry-run is
-// -d ry-run. The command still runs, as in etcdctl.
-func warnOfOneDash(root *cobra.Command, args []string) {
+// checkDashes refuses a long flag with one dash that pflag accepts as a shorthand with a value: -dry-run is -d ry-run.
+// The value of -d is a domain, so a word without a dot is such a flag even if the command lacks that flag.
+func checkDashes(root *cobra.Command, args []string) error {
 	for _, arg := range args {
 		if arg == "--" {
-			return
+			break
 		}
 		name, _, _ := strings.Cut(arg, "=")
 		if len(name) < 3 || name[0] != '-' || name[1] == '-' {
@@ -122,8 +122,12 @@ func warnOfOneDash(root *cobra.Command, args []string) {
 		}
 		cmd, _, _ := root.Find(args)
 		short := cmd.Flags().ShorthandLookup(name[1:2])
-		if !cmd.DisableFlagParsing && short != nil && short.NoOptDefVal == "" && cmd.Flags().Lookup(name[1:]) != nil {
-			fmt.Fprintf(root.ErrOrStderr(), "Warning: %s is read as %s %s; for the flag -%[1]s, write two dashes\n", name, name[:2], name[2:])
+		if cmd.DisableFlagParsing || short == nil || short.NoOptDefVal != "" {
+			continue
+		}
+		if cmd.Flags().Lookup(name[1:]) != nil || short.Name == "discovery-srv" && !strings.Contains(name, ".") {
+			return fmt.Errorf("%s would be read as %s %s; for the flag -%[1]s, write two dashes", name, name[:2], name[2:])
 		}
 	}
+	return nil
 }

@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/internal/base/userfile"
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/state"
 )
@@ -87,7 +87,7 @@ func (t *JWT) keyFile(options map[string]string, name string) ([]byte, error) {
 	if file == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(file)
+	b, err := userfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrOptions, name, err)
 	}
