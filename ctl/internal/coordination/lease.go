@@ -2,12 +2,14 @@ package coordination
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -169,23 +171,39 @@ func (f *leaseFlags) printLeases(ctx context.Context, c *clientv3.Client) error 
 	return nil
 }
 
+// leasesAtOnce is the number of concurrent requests for details.
+const leasesAtOnce = 64
+
 // describeLeases needs a request for each lease. After the first failure, such as the end of ctx in a long list, the
 // remaining leases have only their IDs, so the command succeeds whenever it would succeed in a pipe.
 func (f *leaseFlags) describeLeases(ctx context.Context, c clientv3.Lease, leases []clientv3.LeaseStatus) error {
 	var failure error
-	for _, l := range leases {
-		details := ""
+	for batch := range slices.Chunk(leases, leasesAtOnce) {
+		details := make([]string, len(batch))
 		if failure == nil {
-			details, failure = describeLease(ctx, c, l.ID)
+			details, failure = describeBatch(ctx, c, batch)
 		}
-		if _, err := fmt.Fprintf(f.out.W, "%v%s\n", cli.LeaseID(l.ID), details); err != nil {
-			return err
+		for i, l := range batch {
+			if _, err := fmt.Fprintf(f.out.W, "%v%s\n", cli.LeaseID(l.ID), details[i]); err != nil {
+				return err
+			}
 		}
 	}
 	if failure != nil {
-		fmt.Fprintf(f.log, "Note: the last leases have no details (%v): raise --timeout, or run \"holdfast lease timetolive ID\"\n", failure)
+		fmt.Fprintf(f.log, "Note: some leases have no details (%v): raise --timeout, or run \"holdfast lease timetolive ID\"\n", failure)
 	}
 	return nil
+}
+
+// describeBatch also returns the details that it has read if a request fails.
+func describeBatch(ctx context.Context, c clientv3.Lease, leases []clientv3.LeaseStatus) ([]string, error) {
+	details, failures := make([]string, len(leases)), make([]error, len(leases))
+	var requests sync.WaitGroup
+	for i, l := range leases {
+		requests.Go(func() { details[i], failures[i] = describeLease(ctx, c, l.ID) })
+	}
+	requests.Wait()
+	return details, cmp.Or(failures...)
 }
 
 // describeLease returns the text after a lease's ID.

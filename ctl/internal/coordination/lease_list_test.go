@@ -2,8 +2,11 @@ package coordination
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -34,4 +37,28 @@ func TestLeaseListSurvivesMissingDetails(t *testing.T) {
 	if err != nil || out.String() != want || !strings.Contains(log.String(), "raise --timeout") {
 		t.Errorf("got %v:\n%s%s", err, &out, &log)
 	}
+}
+
+// distantLeases responds after a second.
+type distantLeases struct{ clientv3.Lease }
+
+func (distantLeases) TimeToLive(_ context.Context, id clientv3.LeaseID, _ ...clientv3.LeaseOption) (*clientv3.LeaseTimeToLiveResponse, error) {
+	time.Sleep(time.Second)
+	return &clientv3.LeaseTimeToLiveResponse{TTL: int64(id), GrantedTTL: 999}, nil
+}
+
+func TestLeaseListOverlapsRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var leases []clientv3.LeaseStatus
+		var out, want strings.Builder
+		for id := range clientv3.LeaseID(200) {
+			leases = append(leases, clientv3.LeaseStatus{ID: id})
+			fmt.Fprintf(&want, "%x  %[1]ds of 999s left, 0 keys\n", int64(id))
+		}
+		began, f := time.Now(), leaseFlags{out: &cli.Printer{W: &out}}
+		err := f.describeLeases(t.Context(), distantLeases{}, leases)
+		if err != nil || out.String() != want.String() || time.Since(began) > 4*time.Second {
+			t.Errorf("got %v after %v:\n%s", err, time.Since(began), &out)
+		}
+	})
 }
