@@ -23,6 +23,9 @@ import (
 // txnBytesMax limits the input. An escape takes four bytes, and a member accepts requests of at most 32 MiB.
 const txnBytesMax = 128 << 20
 
+// txnLinesMax limits the time and memory for parsing. A member accepts 128 items in each list by default.
+const txnLinesMax = 100_000
+
 // txnReader reads the lines of a transaction.
 type txnReader struct {
 	limited *io.LimitedReader
@@ -79,6 +82,9 @@ func appendTo[T any](list *[]T, parse func(string) (T, error)) func(string) erro
 func (r *txnReader) next() (string, error) {
 	line, err := r.lines.ReadString('\n')
 	r.number++
+	if r.number > txnLinesMax && line != "" {
+		return "", fmt.Errorf("the input has more than %d lines: check the input, or split the transaction", txnLinesMax)
+	}
 	if err != nil && r.limited.N == 0 {
 		return "", fmt.Errorf("the input has %d MiB or more, which no member accepts: check the input", txnBytesMax>>20)
 	}

@@ -105,3 +105,12 @@ func FuzzReadTxn(f *testing.F) {
 		}
 	})
 }
+
+func TestLongTxnIsRefusedEarly(t *testing.T) {
+	for _, line := range []string{"put k v\n", "invalid\n", "\n"} {
+		input := strings.NewReader("\n" + strings.Repeat(line, 2*txnLinesMax))
+		if _, err := ReadTxn(input, nil); err == nil || input.Len() == 0 {
+			t.Errorf("%q: got %v, with %d bytes left", line, err, input.Len())
+		}
+	}
+}

@@ -2,6 +2,7 @@ package guard
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,10 +13,13 @@ import (
 	"golang.org/x/term"
 )
 
-// Confirm asks a question at a result of OpenTerminal, and closes the terminal. Without a terminal it returns true.
-func Confirm(cmd *cobra.Command, terminal io.ReadCloser, question string) bool {
+// ErrUnconfirmed refuses a deletion that looks like a mistake.
+var ErrUnconfirmed = errors.New("the change looks like a mistake, and is not confirmed: check it with --dry-run; if it is intended, pass --yes, or in a script --max-deletes N")
+
+// Confirm asks a question at a result of OpenTerminal, and closes the terminal. unattended is the answer without a terminal.
+func Confirm(cmd *cobra.Command, terminal io.ReadCloser, question string, unattended bool) bool {
 	if terminal == nil {
-		return true
+		return unattended
 	}
 	defer terminal.Close()
 	fmt.Fprint(cmd.ErrOrStderr(), question, " [y/N] ")

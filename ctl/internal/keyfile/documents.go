@@ -9,7 +9,7 @@ import (
 )
 
 // choose returns the document with a number from 1, or the only document if the number is 0. It drops the warnings
-// about lost keys in other documents.
+// about other documents, except for a missed separator, which changes the numbers.
 func (r *reader) choose(documents []*yaml.Node, number int) (*yaml.Node, error) {
 	switch n := len(documents); {
 	case n == 0:
@@ -23,7 +23,7 @@ func (r *reader) choose(documents []*yaml.Node, number int) (*yaml.Node, error) 
 	}
 	i := max(number-1, 0)
 	r.Warnings = slices.DeleteFunc(r.Warnings, func(w Warning) bool {
-		return w.LosesKeys && (w.Line < documents[i].Line || i+1 < len(documents) && w.Line >= documents[i+1].Line)
+		return !strings.HasSuffix(w.Cause, missedSeparator) && (w.Line < documents[i].Line || i+1 < len(documents) && w.Line >= documents[i+1].Line)
 	})
 	return documents[i], nil
 }

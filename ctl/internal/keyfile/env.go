@@ -85,7 +85,7 @@ func (r *reader) checkBareNames() {
 		if b.Key == "---" || sectionHeader().MatchString(b.Key) {
 			r.warn(at, true, "%s is skipped, because a .env file has no sections: remove the line, or pass --format", shown(b.Key))
 		} else {
-			r.warn(at, false, "%s has no value, and none is taken from the environment, so its key is left as it is: to set the key, add = and a value", shown(b.Key))
+			r.note(at, "%s has no value, and none is taken from the environment, so its key is left as it is: to set the key, add = and a value", shown(b.Key))
 		}
 	}
 }

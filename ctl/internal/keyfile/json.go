@@ -42,9 +42,7 @@ func explainJSON(text string, syntax *json.SyntaxError) error {
 	case strings.Contains(cause, "unexpected end"):
 		return errorAtOffset(text, offset, "invalid JSON: the file ends too early; check that it is complete")
 	case r == '/' || r == '#':
-		return errorAtOffset(text, offset, "invalid JSON: comments are not allowed; remove the comment, or use YAML")
-	case (r == '}' || r == ']') && strings.HasSuffix(strings.TrimSpace(text[:offset]), ","):
-		return errorAtOffset(text, offset, "invalid JSON: a comma precedes %q; remove the comma", r)
+		return errorAtOffset(text, offset, "invalid JSON: %q starts no complete comment; write // before a comment, or /* and */ around it", r)
 	case r >= utf8.RuneSelf: // the library names only the first byte
 		return errorAtOffset(text, offset, "invalid JSON: unexpected character %q (%U); use plain quotes and spaces", r, r)
 	default:

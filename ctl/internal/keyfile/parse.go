@@ -70,7 +70,8 @@ type BareName struct {
 type Warning struct {
 	Line, Column int
 	Cause        string
-	LosesKeys    bool // the file probably lacks keys that its author intended, so pruning with it would delete them
+	LosesKeys    bool // the file probably lacks keys that its author intended
+	Harmless     bool // the format defines the result, and authors rely on it
 }
 
 func (w Warning) String() string { return place(w.Line, w.Column) + ": " + w.Cause }
@@ -177,7 +178,12 @@ func Whole(content []byte, key string) (*File, error) {
 }
 
 func (r *reader) warn(at *yaml.Node, losesKeys bool, format string, args ...any) {
-	r.Warnings = append(r.Warnings, Warning{at.Line, at.Column, fmt.Sprintf(format, args...), losesKeys})
+	r.Warnings = append(r.Warnings, Warning{Line: at.Line, Column: at.Column, Cause: fmt.Sprintf(format, args...), LosesKeys: losesKeys})
+}
+
+// note adds a harmless warning.
+func (r *reader) note(at *yaml.Node, format string, args ...any) {
+	r.Warnings = append(r.Warnings, Warning{Line: at.Line, Column: at.Column, Cause: fmt.Sprintf(format, args...), Harmless: true})
 }
 
 // flat reads a mapping of names to text. The last of two values for a name applies, as in Java and in a shell.
@@ -195,7 +201,7 @@ func (r *reader) flat(root *yaml.Node) error {
 				return err
 			}
 		} else if r.Entries[i] != e {
-			r.warn(at, false, "this value of %s replaces the value at line %d: remove one of them", shown(e.Key), r.defined[e.Key].Line)
+			r.note(at, "this value of %s replaces the value at line %d: remove one of them", shown(e.Key), r.defined[e.Key].Line)
 			r.Entries[i], r.defined[e.Key] = e, at
 		}
 	}

@@ -63,7 +63,7 @@ func (p *propertiesParser) separatesDocuments(line string, number int, previous 
 		return false
 	}
 	if line[0] == previous && len(p.documents) > 0 && len(p.Warnings) < KeysMax {
-		p.warn(&yaml.Node{Line: number}, false, "%c--- directly after a comment is also a comment, as in Spring Boot: to separate documents, put an empty line before this line", previous)
+		p.warn(&yaml.Node{Line: number}, false, "%c%s", previous, missedSeparator)
 	}
 	return line[0] != previous
 }
@@ -203,3 +203,5 @@ func (p *propertiesParser) checkBackslashes(at *yaml.Node, entry, value string) 
 		p.warn(at, false, `the backslash before %s is dropped, as in Java: write a backslash as \\`, shown(m[1][1:]))
 	}
 }
+
+const missedSeparator = "--- directly after a comment is also a comment, as in Spring Boot: to separate documents, put an empty line before this line"

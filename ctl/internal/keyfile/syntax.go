@@ -12,6 +12,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/tidwall/jsonc"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
@@ -50,19 +51,22 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 	}
 	// Text that starts like JSON must be JSON unless the name says YAML, because YAML would accept many mistakes in
 	// JSON and give them another meaning.
-	isJSON := start[0] == '{' || start[0] == '['
+	// Spaces replace the comments and trailing commas that .NET accepts, so every line keeps its number.
+	plain := jsonc.ToJSONInPlace([]byte(text))
+	first := bytes.TrimLeft(plain, " \t\n")
+	isJSON := bytes.HasPrefix(first, []byte("{")) || bytes.HasPrefix(first, []byte("["))
 	switch strings.ToLower(filepath.Ext(name)) {
 	case ".json":
 		isJSON = true
 	case ".yaml", ".yml":
-		isJSON = isJSON && json.Valid([]byte(text))
+		isJSON = isJSON && json.Valid(plain)
 	default:
 		r.guessed = r.Format == Auto
 	}
 	if !isJSON {
 		return r.parseYAML(text)
 	}
-	root, err := parseJSON(text)
+	root, err := parseJSON(string(plain))
 	if fault := (*Error)(nil); r.guessed && tomlHeader().MatchString(start) && errors.As(err, &fault) {
 		fault.Cause += "; " + otherFormats
 	}

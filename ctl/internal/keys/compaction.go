@@ -72,7 +72,7 @@ func (f *compactionFlags) run(cmd *cobra.Command, _ []string) error {
 	}
 	if loss != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), loss)
-		if !f.yes && !guard.Confirm(cmd, openTerminal(cmd, false), "Discard this history permanently?") {
+		if !f.yes && !guard.Confirm(cmd, openTerminal(cmd, false), "Discard this history permanently?", true) {
 			return errors.New("not confirmed: nothing was compacted")
 		}
 	}

@@ -18,8 +18,8 @@ import (
 const delHelp = `Delete a key, or all keys with a prefix, in one atomic request.
 
 At a terminal, the command asks first if the prefix is empty or only "/", or if the prefix
-ends inside a name, as /prod does in /production/x. Without a terminal it warns and
-continues, so give scripts --max-deletes, which needs the permission to read the keys.
+ends inside a name, as /prod does in /production/x. Without a terminal it refuses such a
+prefix, unless you pass --yes or --max-deletes, which needs the permission to read the keys.
 
 The command that undoes the deletion is printed on standard error, and works until the
 history is compacted. That command keeps any newer value. Keys that had a lease are restored
@@ -49,7 +49,7 @@ func newDel() *cobra.Command {
 	f.Bind(cmd)
 	cmd.Flags().BoolVar(&f.scope.Prefix, "prefix", false, "delete all keys that begin with KEY")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "list the keys, and delete nothing; needs the permission to read")
-	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "don't ask for confirmation at a terminal")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "accept a prefix that looks like a mistake")
 	cmd.Flags().Uint64Var(&f.maxDeletes, "max-deletes", 0, "delete nothing if more than `N` keys would be deleted (default: no limit)")
 	return cmd
 }

@@ -17,7 +17,7 @@ import (
 // openTerminal is replaced by tests.
 var openTerminal = guard.OpenTerminal
 
-// confirm warns of a prefix that looks mistyped, and asks for confirmation if there is a terminal.
+// confirm warns of a prefix that looks mistyped, and returns an error unless the user accepts the deletion.
 func (f *delFlags) confirm(cmd *cobra.Command, config clientv3.Config) error {
 	if !f.scope.Prefix || !guard.IsRoot(f.scope.Key) && !guard.EndsInWord(f.scope.Key) {
 		return nil
@@ -31,8 +31,8 @@ func (f *delFlags) confirm(cmd *cobra.Command, config clientv3.Config) error {
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the prefix %s %s\n", keyspace.Text(f.scope.Key), hazard)
-	if !f.yes && !f.dryRun && !guard.Confirm(cmd, openTerminal(cmd, false), "Delete "+subject+"?") {
-		return errors.New("not confirmed, so nothing was deleted: --yes skips the question")
+	if !f.yes && !f.dryRun && !guard.Confirm(cmd, openTerminal(cmd, false), "Delete "+subject+"?", f.limited) {
+		return fmt.Errorf("nothing was deleted, because %w", guard.ErrUnconfirmed)
 	}
 	return nil
 }

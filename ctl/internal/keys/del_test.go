@@ -29,14 +29,18 @@ func wantKeys(t *testing.T, c *clientv3.Client, want int64) {
 	}
 }
 
-func TestDelAsksAtATerminal(t *testing.T) {
+func TestSuspiciousDelNeedsConfirmation(t *testing.T) {
 	c := start(t, append(numbered("/prod/", 30), "/production/x", "/test", "/test/a", "app.a", "app.b", "db/a", "db-eu/a")...)
-	reply(t, "\n")
-	for _, prefix := range []string{"", "/", "/prod", "db"} {
-		if _, err := holdfast.Run(t, "del", "--prefix", prefix); !strings.Contains(fmt.Sprint(err), "not confirmed") {
-			t.Errorf("prefix %q: %v", prefix, err)
+	refuses := func(where string) {
+		for _, prefix := range []string{"", "/", "/prod", "db"} {
+			if _, err := holdfast.Run(t, "del", "--prefix", prefix); !strings.Contains(fmt.Sprint(err), "not confirmed") {
+				t.Errorf("prefix %q %s: %v", prefix, where, err)
+			}
 		}
 	}
+	refuses("in a script")
+	reply(t, "\n")
+	refuses("at a terminal")
 	wantKeys(t, c, 37)
 	for _, args := range []string{"/test", "app", "db --yes"} {
 		holdfast.Expect(t, "del --prefix "+args, 0, "deleted 2")
@@ -107,6 +111,7 @@ func TestUnattendedDelWithoutReadPermission(t *testing.T) {
 	must(c.RoleGrantPermission(ctx, "writer", "/", "0", clientv3.PermissionType(clientv3.PermWrite)))
 	must(c.AuthEnable(ctx))
 	holdfast.Expect(t, "del --prefix /prod --user writer:secret --max-deletes 5", cli.ExitNo, "omit the flag")
-	holdfast.ExpectStderr(t, "del --prefix /prod --user writer:secret", "Warning: the prefix /prod doesn't end with a separator", "--user writer\n")
+	holdfast.Expect(t, "del --prefix /prod --user writer:secret", cli.ExitNo, "--yes")
+	holdfast.ExpectStderr(t, "del --prefix /prod --user writer:secret --yes", "Warning: the prefix /prod doesn't end with a separator", "--user writer\n")
 	holdfast.Expect(t, "get --prefix / --user root:secret", cli.ExitNo, "no such key")
 }

@@ -18,8 +18,8 @@ import (
 )
 
 const editHelp = `Open the value of KEY in $VISUAL or $EDITOR, and write the saved text after the editor has
-exited. A missing key is created. A key with a lease keeps its lease. If the value had no final
-newline, the newline that an editor adds is removed. A binary value is refused.
+exited. A missing key is created. A key with a lease keeps its lease. A final newline or a
+byte-order mark that the editor adds is removed. The value and the saved text must be UTF-8.
 
 Nothing is written if the editor fails, if the text is unchanged or empty, or if another client
 has changed, created or deleted the key in the meantime.
@@ -215,6 +215,8 @@ func (e *edit) keep(d *draft, cause error) error {
 	steps := fmt.Sprintf("  to compare: %s | diff - %s\n  to write:   %s", guard.CommandLine(e.cmd, &e.Flags, "get", key, []string{"--raw"}), file, write)
 	if errors.Is(cause, errDraftTooLarge) || errors.As(cause, new(*keyspace.TooLargeError)) {
 		steps = "The text can't be written at this size. Shorten the text in that file, and then run:\n  " + write
+	} else if errors.Is(cause, errDraftNotText) {
+		steps = "Save that file as UTF-8 without a byte-order mark, and then run:\n  " + write
 	}
 	return fmt.Errorf("%w\nYour text is in %s; delete that file when you are done.\n%s", cause, file, steps)
 }

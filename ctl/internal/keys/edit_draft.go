@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -104,31 +105,54 @@ func (d *draft) runEditor(cmd *cobra.Command, editor string) error {
 	}
 }
 
-var errDraftTooLarge = errors.New("the text has more than 32 MiB, which no member accepts")
+var (
+	errDraftTooLarge = errors.New("the text has more than 32 MiB, which no member accepts")
+	errDraftNotText  = cli.ExitWith(cli.ExitData, errors.New("the editor has saved binary data, or another encoding than UTF-8"))
+)
 
-// read returns the saved text, without a final line break unless the original has one.
+const byteOrderMark = "\ufeff"
+
+// read returns the saved text, without a byte-order mark and a final line break unless the original has them.
 func (d *draft) read() (string, error) {
 	file, err := os.Open(d.path)
 	if err != nil {
 		return "", err
 	}
 	defer file.Close()
-	saved, err := io.ReadAll(io.LimitReader(file, valueBytesMax+1))
-	if len(saved) > valueBytesMax {
+	content, err := io.ReadAll(io.LimitReader(file, valueBytesMax+1))
+	saved := string(content)
+	switch {
+	case err != nil:
+		return "", err
+	case len(saved) > valueBytesMax:
 		return "", errDraftTooLarge
+	case !keyspace.IsText(saved):
+		return "", errDraftNotText
+	case !strings.HasPrefix(d.original, byteOrderMark):
+		saved = strings.TrimPrefix(saved, byteOrderMark)
 	}
-	text, terminated := strings.CutSuffix(string(saved), "\n")
+	text, terminated := strings.CutSuffix(saved, "\n")
 	switch {
 	case !terminated || strings.HasSuffix(d.original, "\n"):
-		return string(saved), err
+		return saved, nil
 	case strings.HasSuffix(d.original, "\r"):
-		return text, err
+		return text, nil
 	}
-	return strings.TrimSuffix(text, "\r"), err
+	return strings.TrimSuffix(text, "\r"), nil
 }
 
-// trimTo removes the line break that read has dropped, so that "put KEY < FILE" writes the same value.
-func (d *draft) trimTo(value string) { _ = os.Truncate(d.path, int64(len(value))) }
+// trimTo removes what read has dropped, so that "put KEY < FILE" writes the same value. The file is overwritten in
+// place, because a full disk must not cost the text.
+func (d *draft) trimTo(value string) {
+	file, err := os.OpenFile(d.path, os.O_WRONLY, 0)
+	if err != nil {
+		return
+	}
+	defer file.Close()
+	if _, err := file.WriteString(value); err == nil {
+		_ = file.Truncate(int64(len(value)))
+	}
+}
 
 // hasOtherFiles reports whether the editor has left a file, which may have unsaved text.
 func (d *draft) hasOtherFiles() bool {

@@ -96,6 +96,11 @@ func TestEdit(t *testing.T) {
 		{"changed alike", "old", `echo theirs >"$1"`, put, "theirs", edited{0, "OK revision", ""}},
 		{"created", missing, save, put, "theirs", edited{1, "created the key", "new"}},
 		{"deleted", "old", save, del, missing, edited{1, "--if-revision 0", "new"}},
+		{"added mark", "old", `printf "\357\273\277new" >"$1"`, nil, "new", edited{0, "OK revision", ""}},
+		{"own mark", "\ufeffold", `printf er >>"$1"`, nil, "\ufeffolder", edited{0, "OK revision", ""}},
+		{"added mark, changed", "old", `printf "\357\273\277new\n" >"$1"`, put, "theirs", edited{1, "changed the key", "new"}},
+		{"UTF-16", "old", `printf "\376\377\0n\0\n" >"$1"`, nil, "old", edited{cli.ExitData, "Save that file as UTF-8", "\xfe\xff\x00n\x00\n"}},
+		{"Latin-1", "old", `printf "caf\351" >"$1"`, nil, "old", edited{cli.ExitData, "another encoding", "caf\xe9"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			key := fmt.Sprint("k", i)

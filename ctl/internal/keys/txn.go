@@ -33,6 +33,7 @@ mod("KEY") = "7". A key that doesn't exist has create("KEY") = "0". The requests
 Put quotes around a word that has spaces. Double quotes decode escapes such as \n and \xff.
 Input that etcdctl would partly ignore, such as a word after VALUE, is refused. So is a line
 that reaches a terminal's length limit. Errors are reported after the third empty line.
+The input may have 100,000 lines.
 
 Exit codes: 0 after SUCCESS and also after FAILURE, as in etcdctl; 1 the request was refused,
 64 invalid command line, 65 invalid input, 69 no response, so the outcome may be unknown.`

@@ -13,9 +13,10 @@ type Plan struct {
 	Changes     []Change      // in key order; New has only the key, the value and the lease to write
 	Unchanged   int           // keys that already have the wanted value
 	Leased      []string      // keys that differ, but are left alone because of a lease
-	Expiring    []string      // keys that get or have the wanted value, but keep a lease that the source doesn't have
+	Expiring    []string      // keys that keep a lease that the source doesn't have
 	Exclusive   []Scope       // disjoint prefixes with changes; a key created in such a prefix after Revision is a conflict
 	UnchangedIn map[Scope]int // Unchanged, for each scope of the plan's selection
+	Empty       []Scope       // the scopes without a key, both now and in the source
 
 	kept      []Entry             // the first unchanged keys without a lease; only Key and Mod are set
 	held      map[string]bool     // keys that have a lease, but none in the source
@@ -77,7 +78,7 @@ func (p *Plan) OnlyMissing() (kept []string) {
 		}
 	}
 	p.withdraw(func(c Change) bool { return c.Old != nil })
-	p.Exclusive = nil
+	p.Exclusive, p.Expiring = nil, nil
 	return kept
 }
 
@@ -88,8 +89,6 @@ func (p *Plan) add(c Change, leased bool) {
 	p.hasLeases = p.hasLeases || hasLease(c.Old)
 	if hasLease(c.Old) && c.New != nil && !hasLease(c.New) {
 		p.held[c.Key] = true
-	}
-	if p.held[c.Key] && (same || leased) {
 		p.Expiring = append(p.Expiring, c.Key)
 	}
 	switch {
@@ -117,12 +116,17 @@ func newPlan() *Plan { return &Plan{UnchangedIn: map[Scope]int{}, held: map[stri
 
 // plan plans to make the selection, as of revision at, equal to wanted.
 func (s Store) plan(ctx context.Context, keys Selection, at int64, wanted source, leased bool) (*Plan, error) {
-	p, current, unchanged := newPlan(), s.cursor(keys, at), make([]int, len(keys))
+	p, current := newPlan(), s.cursor(keys, at)
+	found, changed := map[Scope]bool{}, map[Scope]bool{}
 	err := join(ctx, current.next, wanted, func(c Change) error {
+		before := len(p.Changes)
 		p.add(c, leased)
-		for i, scope := range keys {
-			if scope.Has(c.Key) && sameValue(c.Old, c.New) {
-				unchanged[i]++
+		for _, scope := range current.keys.scopesOf(c.Key) {
+			found[scope] = true
+			if len(p.Changes) > before {
+				changed[scope] = true
+			} else if sameValue(c.Old, c.New) {
+				p.UnchangedIn[scope]++
 			}
 		}
 		return nil
@@ -131,12 +135,13 @@ func (s Store) plan(ctx context.Context, keys Selection, at int64, wanted source
 		return nil, err
 	}
 	var exclusive Selection
-	for i, scope := range keys {
-		p.UnchangedIn[scope] = unchanged[i]
-		changed := slices.ContainsFunc(p.Changes, func(c Change) bool { return scope.Has(c.Key) })
+	for _, scope := range keys {
+		if !found[scope] {
+			p.Empty = append(p.Empty, scope)
+		}
 		switch {
-		case !scope.Prefix && (changed || unchanged[i] > 0):
-		case scope.Pattern == "" && changed:
+		case !scope.Prefix && (changed[scope] || p.UnchangedIn[scope] > 0):
+		case scope.Pattern == "" && changed[scope]:
 			exclusive = append(exclusive, scope)
 		default: // a transaction can't compare a pattern, and the prefix before the wildcard may get unrelated keys all the time
 			p.hasGaps = true

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -20,16 +19,16 @@ const (
 // cursor reads a selection in key order, page by page at one revision.
 type cursor struct {
 	store  Store
-	keys   Selection
+	keys   Index
 	ranges []Scope // that have pages left
 	rev    int64   // 0 until the first page fixes it
 	from   string  // no unread key is lower
 	limit  int64
-	page   []*mvccpb.KeyValue
+	page   []*Entry
 }
 
 func (s Store) cursor(keys Selection, rev int64) *cursor {
-	return &cursor{store: s, keys: keys, ranges: keys.Ranges(), rev: rev, limit: pageKeysFirst}
+	return &cursor{store: s, keys: keys.Index(), ranges: keys.Ranges(), rev: rev, limit: pageKeysFirst}
 }
 
 // next returns the next entry, or nil at the end.
@@ -38,31 +37,43 @@ func (c *cursor) next(ctx context.Context) (*Entry, error) {
 		if err := c.fill(ctx); err != nil {
 			return nil, err
 		}
-		c.page = slices.DeleteFunc(c.page, func(kv *mvccpb.KeyValue) bool { return !c.keys.Has(string(kv.Key)) })
+		c.page = slices.DeleteFunc(c.page, func(e *Entry) bool { return e == nil || !c.keys.Has(e.Key) })
 	}
-	e := firstOf(c.page)
-	if e != nil {
-		c.page = c.page[1:]
+	if len(c.page) == 0 {
+		return nil, nil
 	}
+	e := c.page[0]
+	c.page = c.page[1:]
 	return e, nil
 }
 
-func (c *cursor) fill(ctx context.Context) error {
+// fill reads the next page: several single keys, or a part of one range.
+func (c *cursor) fill(ctx context.Context) (err error) {
+	var names []string
+	for len(names) < min(len(c.ranges), opsDefault) && !c.ranges[len(names)].Prefix {
+		names = append(names, c.ranges[len(names)].Key)
+	}
+	if len(names) > 1 {
+		c.ranges = c.ranges[len(names):]
+		c.page, c.rev, err = c.store.lookUp(ctx, names, c.rev)
+		return err
+	}
 	key, end := c.ranges[0].Bounds()
 	resp, err := c.store.get(ctx, max(key, c.from), clientv3.WithRange(end), clientv3.WithRev(c.rev), clientv3.WithLimit(c.limit))
 	if err != nil {
 		return c.store.explain(ctx, err, c.ranges[0], c.rev)
 	}
-	c.rev, c.page = cmp.Or(c.rev, resp.Header.Revision), resp.Kvs
+	c.rev = cmp.Or(c.rev, resp.Header.Revision)
+	var size int64
+	for _, kv := range resp.Kvs {
+		c.page = append(c.page, entryOf(kv))
+		size += int64(len(kv.Key) + len(kv.Value))
+	}
 	if !resp.More || len(resp.Kvs) == 0 {
 		c.ranges, c.limit = c.ranges[1:], pageKeysFirst
 		return nil
 	}
-	var size int64
-	for _, kv := range c.page {
-		size += int64(len(kv.Key) + len(kv.Value))
-	}
-	c.from = string(c.page[len(c.page)-1].Key) + "\x00"
+	c.from = c.page[len(c.page)-1].Key + "\x00"
 	c.limit = max(1, min(c.limit*pageBytes/size, 4*c.limit, pageKeysMax))
 	return nil
 }

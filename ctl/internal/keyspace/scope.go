@@ -87,9 +87,38 @@ func (s Scope) String() string {
 // Selection is the union of one or more scopes, which may overlap.
 type Selection []Scope
 
+// Index finds the scopes of a key. The cost doesn't depend on the number of single keys in the selection.
+type Index struct {
+	names  map[string]bool
+	others Selection // distinct prefixes and patterns
+}
+
+// Index returns the index of the selection.
+func (s Selection) Index() Index {
+	x := Index{names: map[string]bool{}}
+	for _, scope := range s {
+		if scope == (Scope{Key: scope.Key}) {
+			x.names[scope.Key] = true
+		} else if !slices.Contains(x.others, scope) {
+			x.others = append(x.others, scope)
+		}
+	}
+	return x
+}
+
 // Has reports whether a key is in any scope.
-func (s Selection) Has(key string) bool {
-	return slices.ContainsFunc(s, func(scope Scope) bool { return scope.Has(key) })
+func (x Index) Has(key string) bool { return len(x.scopesOf(key)) > 0 }
+
+func (x Index) scopesOf(key string) (scopes []Scope) {
+	if x.names[key] {
+		scopes = append(scopes, Scope{Key: key})
+	}
+	for _, scope := range x.others {
+		if scope.Has(key) {
+			scopes = append(scopes, scope)
+		}
+	}
+	return scopes
 }
 
 // Ranges returns disjoint keys and prefixes, in key order, that cover the selection.

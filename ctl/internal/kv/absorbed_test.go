@@ -33,7 +33,7 @@ func TestPruneWarnsOfAbsorbedKeys(t *testing.T) {
 		for _, text := range []string{c.before, c.after} {
 			f.write(c.name, "kept: 1\n"+text+"\n")
 			var err error
-			out, err = typed(t, "", "import", c.name, "--prune", "--prefix", prefix)
+			out, err = typed(t, "", "import", c.name, "--prune", "--prefix", prefix, "--yes")
 			f.check(out, err)
 		}
 		warned := strings.Contains(out, "Warning")

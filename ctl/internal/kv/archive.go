@@ -49,6 +49,7 @@ func (f *archiveFlags) read(keys keyspace.Selection, t archive.Target, exact boo
 		return nil, at, fmt.Errorf("the archive doesn't show which revision was current at %v, so the rollback could also undo earlier changes: find the revision with holdfast archive log, and pass --to %d or a later revision",
 			t.Time, restored.Revision)
 	}
+	index := keys.Index()
 	for _, scope := range keys.Ranges() {
 		key, end := scope.Bounds()
 		found, err := restored.View.KV.Range(&mvcc.RangeRequest{Key: []byte(key), End: []byte(end)})
@@ -56,7 +57,7 @@ func (f *archiveFlags) read(keys keyspace.Selection, t archive.Target, exact boo
 			return nil, at, err
 		}
 		for _, kv := range found.KVs {
-			if keys.Has(string(kv.Key)) {
+			if index.Has(string(kv.Key)) {
 				entries = append(entries, entryOf(kv))
 			}
 		}
@@ -150,7 +151,7 @@ func (f *archiveFlags) authors(keys keyspace.Selection, from, to archive.Point) 
 	if to.History == "" {
 		return found, nil
 	}
-	scope := keys.Hull()
+	scope, index := keys.Hull(), keys.Index()
 	filter := archive.Filter{History: to.History, Key: scope.Key, Prefix: scope.Prefix, ToRevision: to.Revision}
 	if from.History == to.History {
 		filter.FromRevision = from.Revision + 1
@@ -158,7 +159,7 @@ func (f *archiveFlags) authors(keys keyspace.Selection, from, to archive.Point) 
 	known := len(f.Damage())
 	err := f.Changes(filter, func(c *archive.Change) error {
 		for _, kv := range c.Keys {
-			if key := string(kv.Key); keys.Has(key) {
+			if key := string(kv.Key); index.Has(key) {
 				found[key] = &author{c.Point, c.User, kv.Version == 0}
 			}
 		}

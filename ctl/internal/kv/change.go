@@ -27,12 +27,12 @@ commands that run at once can both succeed with a mix of their keys.
 The command names the keys and asks first if it would delete over half of the keys under a
 prefix, if the prefix is only "/", if the prefix ends inside a name, as /prod does in
 /production/x, or if an imported name or value includes the text of a deleted key.
-Without a terminal it warns and continues, so give scripts --max-deletes.
+Without a terminal it refuses such a change, unless you pass --yes or --max-deletes.
 After deleting keys, it names them and prints the command that undoes the change.
 
 Keys with a lease are left alone unless you pass --leased. Then an existing key keeps its
-current lease, and a created key gets none. A warning names the keys that have gained a lease,
-and will therefore expire.`
+current lease, and a created key gets none. A key that has gained a lease would still expire,
+so the command then needs confirmation or --yes.`
 
 // changeFlags are the flags of the commands that write.
 type changeFlags struct {
@@ -51,7 +51,7 @@ func (f *changeFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.steps, "in-steps", false, "accept several transactions if one is too large; the change is then not atomic")
 	cmd.Flags().BoolVar(&f.leased, "leased", false, "also change keys that have or had a lease")
 	cmd.Flags().BoolVar(&f.all, "all", false, "accept the empty prefix or \"/\", which can delete any key in the store")
-	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "don't ask for confirmation at a terminal")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "accept a change that looks like a mistake")
 	cmd.Flags().UintVar(&f.maxDeletes, "max-deletes", 0, "write nothing if more than `N` keys would be deleted (default: no limit)")
 }
 
@@ -77,7 +77,7 @@ func (f *changeFlags) run(cmd *cobra.Command, t target, plan func(context.Contex
 		warnOfLeases(cmd.ErrOrStderr(), p.Expiring, t.Source)
 		if r.err = f.guard(cmd, t, p, hazards); r.err == nil && !f.dryRun {
 			r.Result, r.err = f.apply(ctx, s, p, status)
-			r.undo = f.undoCommand(cmd, t.Keys, r.sent(), r.before())
+			r.undo = f.undoCommand(cmd, t.Keys, r)
 		}
 		if n := len(r.Overwritten); n > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: another client has already changed %s that this command wrote: %s\n", count(n, "key"), nameKeys(r.Overwritten))
@@ -93,7 +93,7 @@ func (f *changeFlags) run(cmd *cobra.Command, t target, plan func(context.Contex
 // warnOfLeases names the keys that have a lease, although they have none in the source.
 func warnOfLeases(w io.Writer, keys []string, source string) {
 	if len(keys) > 0 {
-		fmt.Fprintf(w, "Warning: %s will expire with a lease that %s doesn't have: %s. To keep such a key, write it again with holdfast put.\n",
+		fmt.Fprintf(w, "Warning: %s will expire with a lease that %s doesn't have: %s\n",
 			count(len(keys), "key"), source, nameKeys(keys))
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
-func TestGainedLeaseIsNamed(t *testing.T) {
+func TestGainedLeaseNeedsConfirmation(t *testing.T) {
 	f := start(t)
 	f.check(f.Put(t.Context(), "/app/host", "db1"))
 	f.write("app.json", holdfast.Expect(t, "kv export /app/", 0))
@@ -25,12 +25,20 @@ func TestGainedLeaseIsNamed(t *testing.T) {
 		t.Errorf("diff prints %q", out)
 	}
 	for _, command := range []string{"rollback /app/ --prefix --to 2", "rollback /app/host --to 2 --leased", "import app.json --prune", "import app.json --dry-run"} {
-		holdfast.ExpectStderr(t, "kv "+command, "1 key will expire", ": /app/host")
-		holdfast.Expect(t, "kv "+command+" -o json", 0, `"expiring":[{"key":"/app/host"}]`, `"leased":[]`, `"unchanged":1`)
+		if !strings.Contains(command, "--dry-run") {
+			holdfast.Expect(t, "kv "+command+" --max-deletes 1", cli.ExitNo, "1 key would still expire", "Nothing was written")
+		}
+		holdfast.ExpectStderr(t, "kv "+command+" --yes", "1 key will expire", ": /app/host")
+		holdfast.Expect(t, "kv "+command+" --yes -o json", 0, `"expiring":[{"key":"/app/host"}]`, `"leased":[]`, `"unchanged":1`)
 	}
 	f.check(f.Put(t.Context(), "/app/host", "db2", clientv3.WithLease(lease.ID)))
 	holdfast.Expect(t, "kv rollback /app/host --to 3 --leased --dry-run -o json", 0, `"expiring":[]`)
-	holdfast.ExpectStderr(t, "kv rollback /app/host --to 2 --leased", "1 key will expire")
+	holdfast.Expect(t, "kv rollback /app/host --to 3", cli.ExitNo, "pass --leased")
+	holdfast.Expect(t, "kv rollback /app/ --prefix --to 2", cli.ExitNo, "would still expire")
+	holdfast.Expect(t, "kv rollback /app/host --to 2 --leased", cli.ExitNo, "would still expire")
+	holdfast.Expect(t, "kv rollback /app/ --prefix --to 2 --only-missing", 0, "Nothing to write")
+	f.want("/app/", map[string]string{"host": "db2"})
+	holdfast.Expect(t, "kv import app.json --leased", 0, "1 change")
 }
 
 func TestMixedResultSaysWhatWasWritten(t *testing.T) {

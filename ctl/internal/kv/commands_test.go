@@ -72,7 +72,7 @@ func TestExportAndImport(t *testing.T) {
 		holdfast.Expect(t, "kv import export --dry-run --prefix "+format+"/", 0, "add "+format+"/n\n  + 010\n", "4 additions")
 		f.want(format+"/", map[string]string{})
 		f.check(f.Put(t.Context(), format+"/extra", ""))
-		holdfast.Expect(t, "kv import export --prune -o json --prefix "+format+"/", 0, `"outcome":"applied"`, `"transactions":1`)
+		holdfast.Expect(t, "kv import export --prune --max-deletes 1 -o json --prefix "+format+"/", 0, `"outcome":"applied"`, `"transactions":1`)
 		f.want(format+"/", keys)
 	}
 	// The export has only a/, so it must not prune the prefixes beside it.
@@ -145,11 +145,17 @@ func TestImportSettings(t *testing.T) {
 	holdfast.Expect(t, "kv import two.yml --prefix p/ --document 2", 0)
 	holdfast.Expect(t, "kv import two.yml --prefix p/ --whole all", 0)
 	holdfast.Expect(t, "kv import vars --prefix p/ --format env", 0)
-	holdfast.Expect(t, "kv import unspaced.yml --prefix p/ --prune", cli.ExitData, "line 2", "With --prune", "Nothing was written")
-	if out, err := typed(t, "", "import", "unspaced.yml", "--prefix", "p/"); err != nil || !strings.Contains(out, "Warning: unspaced.yml: line 2") {
-		t.Errorf("got %v:\n%s", err, out)
-	}
-	f.want("p/", map[string]string{"port": "2", "all": documents, "A": "$B", "db": "host:x"})
+	f.write("color.yml", "color: #fff\n")
+	f.write("other.yml", "a: 1\n---\npw: \"ab\"#cd\"\n")
+	f.write("twice.env", "B=1\nB=2\n")
+	f.write("comment.yml", "{\n  \"C\": 1,\n  //\"D\": 2\n}\n")
+	holdfast.Expect(t, "kv import unspaced.yml --prefix p/ --yes", cli.ExitData, "line 2", "Nothing was written")
+	holdfast.Expect(t, "kv import color.yml --prefix p/ --max-deletes 1", cli.ExitData, "--yes", "Nothing was written")
+	holdfast.ExpectStderr(t, "kv import color.yml --prefix q/ --yes", "Warning: color.yml: line 1")
+	holdfast.Expect(t, "kv import other.yml --prefix p/ --document 1", 0)
+	holdfast.Expect(t, "kv import twice.env --prefix p/", 0)
+	holdfast.Expect(t, "kv import comment.yml --prefix p/", 0)
+	f.want("p/", map[string]string{"port": "2", "all": documents, "A": "$B", "a": "1", "B": "2", "C": "1"})
 }
 
 func TestDiffWarnsOfAPrefixWithoutKeys(t *testing.T) {

@@ -44,7 +44,7 @@ func (f fixture) undo(out string) {
 
 const emptyExport = "holdfast_export: 1\nprefix: /typo/\nkeys: []\nrevision: 1\n"
 
-func TestSlipsAskAtATerminalAndWarnUnattended(t *testing.T) {
+func TestSlipsNeedConfirmation(t *testing.T) {
 	f := start(t)
 	keys := map[string]string{"/prod/a": "1", "/prod/b": "2", "/prod-eu/x": "3"}
 	for key, value := range keys {
@@ -67,13 +67,14 @@ func TestSlipsAskAtATerminalAndWarnUnattended(t *testing.T) {
 	} {
 		for _, reply := range []string{"n\n", "\n", "y\n", ""} {
 			out, err := typed(t, reply, strings.Fields(command)...)
-			if proceeds := reply == "y\n" || reply == ""; !strings.Contains(out, warning) || strings.Contains(out, "[y/N]") != (reply != "") || proceeds != (err == nil) {
+			if proceeds := reply == "y\n"; !strings.Contains(out, warning) || strings.Contains(out, "[y/N]") != (reply != "") || proceeds != (err == nil) {
 				t.Errorf("%s, reply %q: %v\n%s", command, reply, err, out)
 			} else if proceeds {
 				f.undo(out)
 			}
 			f.want("", keys)
 		}
+		f.undo(holdfast.Expect(t, "kv "+command+" --max-deletes 5", 0))
 	}
 	for _, command := range []string{
 		"rollback /prod/ --prefix --to 5", "rollback /prod/new --to 5", "rollback / --prefix --to 5 --all", "import empty --prefix /prod/ --prune --yes",
@@ -99,7 +100,7 @@ func TestUndoCommandRestoresTheKeys(t *testing.T) {
 	for prefix, value := range map[string]string{"it's $HOME; */": "v", "-x/": "v", "\x1b\xff'\n/": "v", "": large} {
 		f.check(f.Put(t.Context(), prefix+"a", value))
 		f.check(f.Put(t.Context(), prefix+"b", value, clientv3.WithLease(lease.ID)))
-		out, err := typed(t, "", "import", "empty", "--prefix="+prefix, "--prune", "--all", "--leased")
+		out, err := typed(t, "", "import", "empty", "--prefix="+prefix, "--prune", "--all", "--leased", "--max-deletes=2")
 		f.check(out, err)
 		f.want("", map[string]string{})
 		f.undo(out)
@@ -142,6 +143,9 @@ func TestImportWarnsOfMangledKeys(t *testing.T) {
 		out, err := typed(t, "", strings.Fields("import --dry-run "+args)...)
 		if err != nil || strings.Count(out, "Warning: ") != len(want) {
 			t.Errorf("%s: %v\n%s", args, err, out)
+		}
+		if _, err := typed(t, "", strings.Fields("import "+args)...); (err != nil) != (want != nil) {
+			t.Errorf("%s without --dry-run: %v", args, err)
 		}
 		for _, warning := range want {
 			if !strings.Contains(out, warning) {

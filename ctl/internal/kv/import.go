@@ -17,7 +17,8 @@ import (
 )
 
 var importHelp = `Write the keys in FILE, or in standard input if FILE is "-". Keys that already have the right
-value are not written. A file with any error writes nothing. The limit is ` + transfer.Limit + `.
+value are not written. A file with any error writes nothing, and a likely mistake needs
+confirmation or --yes. The limit is ` + transfer.Limit + `.
 
 Formats of JSON and YAML, recognized by their fields:
   export      the output of "holdfast kv export"

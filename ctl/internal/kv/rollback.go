@@ -84,7 +84,7 @@ func (f *changeFlags) rollBack(cmd *cobra.Command, keys keyspace.Selection, to a
 		if err != nil {
 			return nil, err
 		}
-		if f.remarks = emptyScopes(keys, p, to.Revision); len(f.remarks) == len(keys) {
+		if f.remarks = emptyScopes(p, to.Revision); len(f.remarks) == len(keys) {
 			return nil, errors.New(strings.Join(f.remarks, "\n") + "\nTo restore deleted keys, pass a revision before the deletion.")
 		}
 		if f.onlyMissing {

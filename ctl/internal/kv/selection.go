@@ -2,7 +2,6 @@ package kv
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -62,12 +61,9 @@ func adviceForEmpty(scope keyspace.Scope) string {
 }
 
 // emptyScopes describes the scopes in which a rollback to a revision found no key.
-func emptyScopes(keys keyspace.Selection, p *keyspace.Plan, revision int64) (list []string) {
-	for _, scope := range keys {
-		changed := slices.ContainsFunc(p.Changes, func(c keyspace.Change) bool { return scope.Has(c.Key) })
-		if !changed && p.UnchangedIn[scope] == 0 && !slices.ContainsFunc(p.Leased, scope.Has) {
-			list = append(list, fmt.Sprintf("no key has the %v, now or at revision %d: %s", scope, revision, adviceForEmpty(scope)))
-		}
+func emptyScopes(p *keyspace.Plan, revision int64) (list []string) {
+	for _, scope := range p.Empty {
+		list = append(list, fmt.Sprintf("no key has the %v, now or at revision %d: %s", scope, revision, adviceForEmpty(scope)))
 	}
 	return list
 }

@@ -35,7 +35,7 @@ func TestRollbackAndDiffOfASelection(t *testing.T) {
 				t.Errorf("diff %s: %v\n%s", args, err, out)
 			}
 		}
-		out := holdfast.Expect(t, "kv rollback --to 1 "+args, 0, "in 1 transaction")
+		out := holdfast.Expect(t, "kv rollback --to 1 --max-deletes 4 "+args, 0, "in 1 transaction")
 		f.want("", want)
 		f.undo(out)
 		f.want("", all)

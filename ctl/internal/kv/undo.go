@@ -15,14 +15,17 @@ import (
 // undoBytesMax is the size of restored keys and values up to which one transaction is within the server's default limit.
 const undoBytesMax = 1 << 20
 
-// undoCommand returns the command that returns a selection to its state before the changes, at revision before. It
+// undoCommand returns the command that returns a selection to its state before the reported changes. It
 // returns "" if the changes delete nothing, or if no argument can name a scope.
-func (f *changeFlags) undoCommand(cmd *cobra.Command, keys keyspace.Selection, changes []keyspace.Change, before int64) string {
+func (f *changeFlags) undoCommand(cmd *cobra.Command, keys keyspace.Selection, r report) string {
+	changes := r.sent()
 	if len(transfer.Deletions(changes)) == 0 || slices.ContainsFunc(keys, func(s keyspace.Scope) bool { return strings.Contains(s.Key, "\x00") }) {
 		return ""
 	}
 	var bytes int
+	reverse := &keyspace.Plan{UnchangedIn: r.plan.UnchangedIn}
 	for _, c := range changes {
+		reverse.Changes = append(reverse.Changes, keyspace.Change{Key: c.Key, Old: c.New, New: c.Old})
 		bytes += 2 * len(c.Key)
 		if c.Old != nil {
 			bytes += len(c.Old.Value)
@@ -41,7 +44,9 @@ func (f *changeFlags) undoCommand(cmd *cobra.Command, keys keyspace.Selection, c
 			args = append(args, scope.Key)
 		}
 	}
-	add(true, "--to", strconv.FormatInt(before, 10))
+	add(true, "--to", strconv.FormatInt(r.before(), 10))
+	suspicious := len(transfer.Target{Keys: keys, Rollback: true}.Hazards(reverse, true)) > 0
+	add(suspicious, "--max-deletes", strconv.Itoa(len(transfer.Deletions(reverse.Changes))))
 	add(slices.ContainsFunc(keys, transfer.CoversRoot), "--all")
 	add(f.steps || bytes > undoBytesMax, "--in-steps")
 	add(slices.ContainsFunc(changes, func(c keyspace.Change) bool { return c.Old != nil && c.Old.Lease != 0 }), "--leased")

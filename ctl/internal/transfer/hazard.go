@@ -15,6 +15,7 @@ type Target struct {
 	Keys     keyspace.Selection // nil if the plan deletes nothing; an import has at most one prefix
 	Rollback bool               // the plan also overwrites keys that the user didn't list
 	Source   string             // the subject of "... has none of them"
+	Misread  bool               // a warning says that the file or its prefix probably gives wrong keys or values
 
 	separator string        // between the parts of a key, besides /
 	file      *keyfile.File // nil for a rollback

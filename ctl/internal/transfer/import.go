@@ -31,7 +31,7 @@ type Import struct {
 
 // Place gives a parsed file's keys their prefix, and prints the warnings to w.
 func (o *Import) Place(w io.Writer, file *keyfile.File) (Target, error) {
-	if err := o.move(w, file); err != nil {
+	if err := o.move(file); err != nil {
 		return Target{}, cli.ExitWith(cli.ExitUsage, err)
 	}
 	prune, err := o.pruned(file)
@@ -42,6 +42,8 @@ func (o *Import) Place(w io.Writer, file *keyfile.File) (Target, error) {
 		fmt.Fprintf(w, "Consul's flags are not imported; they are set on %s.\n", count(file.Flagged, "key"))
 	}
 	t := Target{Source: "the file", file: file, separator: o.Separator}
+	mangled := o.Prefix != o.Strip && o.warnOfMangledKeys(w, file.Entries)
+	t.Misread = mangled || slices.ContainsFunc(file.Warnings, func(w keyfile.Warning) bool { return !w.Harmless })
 	if prune != nil {
 		t.Keys = keyspace.Selection{*prune}
 	}
@@ -71,7 +73,7 @@ func bareKeys(file *keyfile.File) map[string]bool {
 // warningsMax bounds the warnings that are printed for a file.
 const warningsMax = 10
 
-// Parse prints the file's warnings to w. With --prune, a warning about lost keys is an error.
+// Parse prints the file's warnings to w. A warning about lost keys is an error.
 func (o *Import) Parse(w io.Writer, name string, content []byte) (*keyfile.File, error) {
 	if o.Whole != "" {
 		return keyfile.Whole(content, o.Whole)
@@ -80,8 +82,8 @@ func (o *Import) Parse(w io.Writer, name string, content []byte) (*keyfile.File,
 	if err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(file.Warnings, func(w keyfile.Warning) bool { return w.LosesKeys }); i >= 0 && o.Prune {
-		return nil, fmt.Errorf("%v. With --prune, a misread key would be deleted", file.Warnings[i])
+	if i := slices.IndexFunc(file.Warnings, func(w keyfile.Warning) bool { return w.LosesKeys }); i >= 0 {
+		return nil, errors.New(file.Warnings[i].String())
 	}
 	for _, warning := range file.Warnings[:min(len(file.Warnings), warningsMax)] {
 		fmt.Fprintf(w, "Warning: %s: %v\n", keyspace.Text(name), warning)
@@ -95,7 +97,7 @@ func (o *Import) Parse(w io.Writer, name string, content []byte) (*keyfile.File,
 
 // move gives the keys their prefix. It refuses two likely mistakes unless --strip-prefix states the intent: a prefix
 // that the keys already have, and a prefix that lacks its final separator.
-func (o *Import) move(w io.Writer, file *keyfile.File) error {
+func (o *Import) move(file *keyfile.File) error {
 	if !o.HasStrip {
 		o.Strip = file.Prefix
 	}
@@ -118,14 +120,12 @@ func (o *Import) move(w io.Writer, file *keyfile.File) error {
 	if err := file.Move(o.Strip, o.Prefix); err != nil {
 		return fmt.Errorf("%w: check --strip-prefix and --prefix", err)
 	}
-	if o.Prefix != o.Strip {
-		o.warnOfMangledKeys(w, file.Entries)
-	}
 	return nil
 }
 
-// warnOfMangledKeys names the moved keys in which the new prefix doesn't fit the rest of the key.
-func (o *Import) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) {
+// warnOfMangledKeys names the moved keys in which the new prefix doesn't fit the rest of the key, and reports
+// whether there are any.
+func (o *Import) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) bool {
 	var doubled, split []string
 	for _, e := range moved {
 		rest := e.Key[len(o.Prefix):]
@@ -145,6 +145,7 @@ func (o *Import) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) {
 		fmt.Fprintf(w, "Warning: the replaced prefix %s ends inside a name, so the rest of that name remains in %s: %s\n",
 			keyspace.Text(o.Strip), count(len(split), "key"), nameKeys(split))
 	}
+	return len(doubled)+len(split) > 0
 }
 
 func inWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
