@@ -145,7 +145,7 @@ func (s *Server) open() (err error) {
 }
 
 func (s *Server) linkConfig() tcp.Config {
-	c := tcp.Config{HTTP: s.peers.ServeConn, DialTLS: s.tls.DialPeer, Rejected: s.logRejectedPeer}
+	c := tcp.Config{HTTP: s.peers.ServeConn, DialTLS: s.tls.DialPeer, TrackTLS: s.tls.TrackPeer, Rejected: s.logRejectedPeer}
 	if s.tls.Peer != nil {
 		c.ListenTLS = func() (*tls.Config, error) { return s.tls.Peer.Server(), nil }
 	}
@@ -158,7 +158,7 @@ func (s *Server) logRejectedPeer(conn *tls.Conn, err error) {
 
 // peerClient returns a client for the HTTP pages on other members' peer URLs.
 func (s *Server) peerClient() *peerhttp.Client {
-	return &peerhttp.Client{Settings: s.settings, DialTLS: s.tls.DialPeer, Log: s.log}
+	return &peerhttp.Client{Settings: s.settings, DialTLS: s.tls.DialPeer, TrackTLS: s.tls.TrackPeer, Log: s.log}
 }
 
 // memberClient is a peerClient that also reaches members over one-way links and relays.

@@ -20,10 +20,13 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/base/pki"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
@@ -390,6 +393,56 @@ func TestCertificateRotation(t *testing.T) {
 	}
 	c.start(i)
 	c.ready(i)
+}
+
+// revoke writes a revocation list with the certificates of the names, and returns its path.
+func (p *testCerts) revoke(names ...string) string {
+	p.t.Helper()
+	var certs []*x509.Certificate
+	for _, name := range names {
+		certs = append(certs, p.config(name).Certificates[0].Leaf)
+	}
+	list, err := p.ca.Revoke(certs, time.Now(), time.Hour)
+	noError(p.t, err)
+	noError(p.t, pki.Replace(p.path("revoked.crl"), list, 0o644))
+	return p.path("revoked.crl")
+}
+
+// No new connection makes the members read the list. The revoked member has no list, so only its peers can close its
+// connections, including those that they have dialed.
+func TestRevocationClosesConnections(t *testing.T) {
+	t.Parallel()
+	p := newTestCerts(t)
+	p.issue("app")
+	c := newCluster(t, 3, func(cfg *Config) {
+		files := p.issue(cfg.Name, "127.0.0.1")
+		if cfg.Name != "n3" {
+			files.CRLFile = p.revoke()
+		}
+		overTLS(files, files)(cfg)
+	})
+	url, ctx := c.configs[0].AdvertiseClientURLs, within(t, poll.Limit)
+	watch := func(name string) pb.Watch_WatchClient {
+		stream, err := pb.NewWatchClient(clientOverTLS(t, url, p.config(name)).ActiveConnection()).Watch(ctx)
+		noError(t, err)
+		noError(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("a")}}}))
+		_, err = stream.Recv()
+		noError(t, err)
+		return stream
+	}
+	revoked, kept, writer := watch("app"), watch("n1"), clientOverTLS(t, url, p.config("n1"))
+	p.revoke("app", "n3")
+	if _, err := revoked.Recv(); status.Code(err) != codes.Unavailable {
+		t.Errorf("the revoked client's watch: %v", err)
+	}
+	poll.Until(t, "the revoked member to be cut off", func() bool { return c.members[2].Status().Raft.Leader == 0 })
+	poll.Within(t, poll.Limit, func() error { // the revoked member may have been the leader
+		_, err := writer.Put(ctx, "a", "1")
+		return err
+	})
+	if r, err := kept.Recv(); len(r.GetEvents()) == 0 {
+		t.Errorf("the other client's watch: %v, %v", r, err)
+	}
 }
 
 // Wrong TLS flags are refused with etcd's errors.

@@ -64,6 +64,9 @@ func (t *Transport) dialTLS(conn net.Conn, u *url.URL) (net.Conn, error) {
 		config = config.Clone()
 		config.ServerName = u.Hostname()
 	}
+	if t.config.TrackTLS != nil {
+		t.config.TrackTLS(conn, config)
+	}
 	return tls.Client(conn, config), nil
 }
 

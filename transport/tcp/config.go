@@ -52,6 +52,9 @@ type Config struct {
 	// connections, whose remote address has the network "relay".
 	DialTLS   func(host string) (*tls.Config, error)
 	ListenTLS func() (*tls.Config, error)
+	// TrackTLS, if set, is called before the handshake on a dialed connection, with the configuration from DialTLS. The
+	// callee may close conn later, for example when the peer's certificate is revoked.
+	TrackTLS func(conn net.Conn, config *tls.Config)
 	// Rejected, if set, is called for accepted connections whose TLS handshake
 	// failed.
 	Rejected func(conn *tls.Conn, err error)

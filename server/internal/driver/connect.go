@@ -12,7 +12,7 @@ import (
 )
 
 // Connect creates the peer transport, which dials no peer before Start. The caller sets HTTP, DialTLS,
-// ListenTLS and Rejected in c; Connect sets the other fields.
+// TrackTLS, ListenTLS and Rejected in c; Connect sets the other fields.
 func (m *Member) Connect(c tcp.Config) (err error) {
 	c.Logger = slog.New(peerLog{m.log.Handler(), &m.driver.pauses})
 	m.driver.network, err = tcp.New(m.linkConfig(c))

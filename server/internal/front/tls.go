@@ -135,6 +135,13 @@ func (t TLS) DialPeer(host string) (*tls.Config, error) {
 	return t.Peer.Client(host), nil
 }
 
+// TrackPeer makes a revocation of the peer's certificate close a dialed connection. config is the result of DialPeer.
+func (t TLS) TrackPeer(conn net.Conn, config *tls.Config) {
+	if t.Peer != nil {
+		t.Peer.Track(conn, config)
+	}
+}
+
 // LogRejected logs a failed TLS handshake with etcd's message. Clients and peers retry continually, so the log is
 // rate-limited per host and error. A connection that the other side simply closed was probably a port probe, and is
 // logged at debug level.

@@ -20,7 +20,9 @@ type Client struct {
 	Settings *settings.Settings
 	// DialTLS returns the TLS configuration for a peer URL with https.
 	DialTLS func(host string) (*tls.Config, error)
-	Log     *slog.Logger
+	// TrackTLS, if not nil, is called as in tcp.Config.
+	TrackTLS func(conn net.Conn, config *tls.Config)
+	Log      *slog.Logger
 	// Rejected, if not empty, is the reason why this member's last attempt to join failed. It is sent with each
 	// request, so that the peers can log it.
 	Rejected string
@@ -104,6 +106,9 @@ func (c *Client) dial(ctx context.Context, u *url.URL) (conn net.Conn, err error
 	config, err := c.DialTLS(u.Hostname())
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
+	}
+	if c.TrackTLS != nil {
+		c.TrackTLS(conn, config)
 	}
 	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {

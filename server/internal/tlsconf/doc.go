@@ -5,7 +5,7 @@
 // # Checks per connection
 //
 //  1. Each handshake checks the certificate, key, CA and revocation list files, and reloads those
-//     that have changed (package tlsfiles). Open connections are not affected.
+//     that have changed (package tlsfiles).
 //  2. crypto/tls verifies the chain. Incoming certificates are verified if a CA is configured or
 //     certificates are required. When this member dials, the chain is always verified, except with
 //     self-signed certificates.
@@ -17,7 +17,8 @@
 //     [Source.Server]).
 //
 // Revocation is by serial number, regardless of the issuer. If the revocation list becomes
-// unreadable, the last valid list is still enforced.
+// unreadable, the last valid list is still enforced. Loading a list also closes the open connections
+// that it revokes ([Source.Track]).
 //
 // # Differences from etcd
 //
@@ -32,6 +33,6 @@
 //   - There is no OCSP; only revocation lists are supported.
 //   - Files are not watched with inotify: a stat takes about a microsecond, and a handshake about a
 //     millisecond.
-//   - An open connection isn't closed when its certificate expires or is revoked. Restart the
-//     member, or limit the age of connections.
+//   - An open connection isn't closed when its certificate expires, because a missed renewal would
+//     then stop the whole cluster at once.
 package tlsconf

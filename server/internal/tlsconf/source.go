@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 	"time"
+	"weak"
 
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 )
@@ -16,7 +17,8 @@ type Source struct {
 	options Options
 	log     *slog.Logger
 
-	loader *tlsfiles.Loader
+	loader      *tlsfiles.Loader
+	connections *connections
 
 	mu     sync.Mutex
 	loaded *generation
@@ -49,7 +51,8 @@ func New(options Options) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Source{options: options, log: options.Logger, loader: loader}, nil
+	tracked := &connections{log: options.Logger, open: map[weak.Pointer[connection]]struct{}{}}
+	return &Source{options: options, log: options.Logger, loader: loader, connections: tracked}, nil
 }
 
 // Files checks the files, and returns the content in use.
@@ -63,6 +66,7 @@ func (s *Source) current() *generation {
 		s.loaded = &generation{Set: set}
 		s.loaded.server = s.newServer(s.loaded)
 		s.warned.list, s.warned.ended = false, false
+		s.connections.enforce(set.Revoked)
 	}
 	if list := s.loaded.Revoked; !s.warned.list && list != nil && !list.NextUpdate.IsZero() && s.options.Now().After(list.NextUpdate) {
 		s.warned.list = true
@@ -115,17 +119,18 @@ func (s *Source) Server() *tls.Config {
 		MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			g := s.current()
-			if !s.options.CheckAddress || !s.requiresCertificate() {
+			if !s.requiresCertificate() || !s.options.CheckAddress && s.options.CRL == "" {
 				return g.server, nil
 			}
 			c := g.server.Clone()
 			remote := hello.Conn.RemoteAddr()
 			c.VerifyConnection = func(state tls.ConnectionState) error {
-				if err := g.server.VerifyConnection(state); err != nil {
+				if err := g.server.VerifyConnection(state); err != nil || !s.options.CheckAddress {
 					return err
 				}
 				return s.checkAddress(state.PeerCertificates[0], remote)
 			}
+			s.Track(hello.Conn, c)
 			return c, nil
 		},
 	}

@@ -22,10 +22,8 @@ var errNotAllowed = errors.New("client certificate authentication failed")
 // which there are none with self-signed certificates. It also runs for resumed sessions, whose
 // chains were verified some time ago.
 func (s *Source) verify(g *generation, state *tls.ConnectionState) error {
-	for _, cert := range state.PeerCertificates { // all that were sent, as in etcd
-		if g.Revoked.Has(cert) {
-			return fmt.Errorf("transport: certificate serial %x revoked", cert.SerialNumber.Bytes())
-		}
+	if err := checkRevocation(g.Revoked, state.PeerCertificates); err != nil {
+		return err
 	}
 	if err := checkValidity(state.VerifiedChains, s.options.Now()); err != nil {
 		return err

@@ -1,0 +1,97 @@
+package tlsconf
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"net"
+	"runtime"
+	"sync"
+	"weak"
+
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
+)
+
+// connections closes the open connections that a new revocation list revokes.
+//
+// No event reports that a connection has ended, and a wrapper would hide the socket from the writers that use it
+// directly. The set therefore has weak pointers. The only strong pointer to an entry is in the connection's own
+// tls.Config, so the entry lives as long as the connection.
+type connections struct {
+	log *slog.Logger
+
+	mu      sync.Mutex
+	revoked *tlsfiles.Revocations // the newest list
+	open    map[weak.Pointer[connection]]struct{}
+}
+
+type connection struct {
+	conn  net.Conn            // beneath TLS
+	certs []*x509.Certificate // of the other side
+}
+
+// Track makes a later revocation of the other side's certificate close conn. It modifies config, which must be a result
+// of Client that only the handshake on conn will use. The connections of Server are always tracked.
+func (s *Source) Track(conn net.Conn, config *tls.Config) {
+	if s.options.CRL == "" {
+		return
+	}
+	verify, entry := config.VerifyConnection, &connection{conn: conn}
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		if err := verify(state); err != nil {
+			return err
+		}
+		return s.connections.add(entry, state.PeerCertificates)
+	}
+}
+
+// add checks the certificates again, because the list may have changed during the handshake.
+func (c *connections) add(entry *connection, certs []*x509.Certificate) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	entry.certs = certs
+	key := weak.Make(entry)
+	c.open[key] = struct{}{}
+	runtime.AddCleanup(entry, c.remove, key)
+	return checkRevocation(c.revoked, certs)
+}
+
+func (c *connections) remove(key weak.Pointer[connection]) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.open, key)
+}
+
+// enforce closes the connections that a list revokes.
+func (c *connections) enforce(revoked *tlsfiles.Revocations) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.revoked = revoked
+	for key := range c.open {
+		entry := key.Value()
+		if entry == nil {
+			continue
+		}
+		if reason := checkRevocation(revoked, entry.certs); reason != nil {
+			delete(c.open, key)
+			go c.close(entry.conn, reason) // closing a relayed connection can block
+		}
+	}
+}
+
+func (c *connections) close(conn net.Conn, reason error) {
+	if conn.Close() == nil { // otherwise the connection had already ended
+		c.log.Warn("closed a connection whose certificate is revoked", "remote-addr", conn.RemoteAddr().String(), "error", reason.Error())
+	}
+}
+
+// checkRevocation checks all certificates that the other side has sent, as etcd does.
+func checkRevocation(revoked *tlsfiles.Revocations, certs []*x509.Certificate) error {
+	for _, cert := range certs {
+		if revoked.Has(cert) {
+			return fmt.Errorf("transport: certificate serial %x revoked", cert.SerialNumber.Bytes())
+		}
+	}
+	return nil
+}
