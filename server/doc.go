@@ -34,6 +34,7 @@
 //	password        password hashes, a few at a time
 //	waitlimit       how long a lease renewal or a login may wait
 //	detour          writes that a member with a hung disk passes to the leader
+//	origin          which web pages may send requests
 //	tlsconf         TLS configurations for listening and dialing
 //
 // These packages report to operators:

@@ -40,6 +40,10 @@ func TestUnlistedOriginIsRefused(t *testing.T) {
 			{"http://page.test", "", false},
 			{"http://alias.test:2379", "alias.test:2379", true},
 		}},
+		"any host": {func(c *Config) { c.HostWhitelist = "*,alias.test" }, []request{
+			{"http://alias.test:2379", "alias.test:2379", true},
+			{"http://rebound.test:2379", "rebound.test:2379", false},
+		}},
 		"any origin": {func(c *Config) { c.CORS = "*" }, []request{{"http://page.test", "", true}}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,6 +67,26 @@ func TestUnlistedOriginIsRefused(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A page whose name resolves to the member could otherwise read the cluster ID at the peer port, and then a snapshot.
+func TestOriginsAtOtherListeners(t *testing.T) {
+	t.Parallel()
+	config := newCluster(t, 1, func(c *Config) { c.CORS, c.ListenMetricsURLs = "http://listed.test", freeURL(t) }).configs[0]
+	for _, tt := range []struct {
+		url, origin string
+		refused     bool
+	}{
+		{config.ListenPeerURLs, "", false},
+		{config.ListenPeerURLs, "http://listed.test", true},
+		{config.ListenPeerURLs, config.ListenPeerURLs, true},
+		{config.ListenMetricsURLs, "http://listed.test", false},
+		{config.ListenMetricsURLs, "http://page.test", true},
+	} {
+		if code, text := putFrom(t, tt.url, tt.origin, ""); (code == http.StatusForbidden) != tt.refused {
+			t.Errorf("%+v: status %d, %q", tt, code, text)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 func security() []Option {
@@ -78,7 +79,7 @@ func bothTLS() []Option {
 		{Name: "cipher-suites", Help: "TLS cipher suites, by their Go names. They apply to TLS 1.2 only.",
 			bind: list(func(c *server.Config) *string { return &c.CipherSuites })},
 		{Name: "cors", Empty: true, Help: "Origins of the web pages that may send requests (CORS); * for all. Unlike etcd, the default lists none.",
-			bind: origins(func(c *server.Config) *string { return &c.CORS })},
+			bind: checked(func(c *server.Config) *string { return &c.CORS }, settings.CheckOrigins)},
 		{Name: "host-whitelist", Empty: true,
 			Help: "Host names allowed in the Host header of HTTP requests without TLS; * for all.",
 			bind: list(func(c *server.Config) *string { return &c.HostWhitelist })},

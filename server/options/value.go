@@ -4,8 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -167,23 +165,6 @@ func urls(f field[string], except ...string) binder {
 			return nil
 		}
 		return settings.CheckURLs(s)
-	})
-}
-
-// origins is "*", or a list of URLs that may omit the port.
-func origins(f field[string]) binder {
-	return checked(f, func(s string) error {
-		if s == "*" || s == "" {
-			return nil
-		}
-		list := strings.Split(s, ",")
-		for i, item := range list {
-			if u, err := url.Parse(strings.TrimSpace(item)); err == nil && u.Hostname() != "" && u.Port() == "" {
-				u.Host = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
-				list[i] = u.String()
-			}
-		}
-		return settings.CheckURLs(strings.Join(list, ","))
 	})
 }
 

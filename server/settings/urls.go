@@ -198,3 +198,18 @@ func parseCluster(list string) (map[string][]string, error) {
 	}
 	return byName, nil
 }
+
+// CheckOrigins checks the value of --cors: "*", or a list of URLs that may omit the port.
+func CheckOrigins(s string) error {
+	if s == "*" || s == "" {
+		return nil
+	}
+	list := strings.Split(s, ",")
+	for i, item := range list {
+		if u, err := url.Parse(strings.TrimSpace(item)); err == nil && u.Hostname() != "" && u.Port() == "" {
+			u.Host = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+			list[i] = u.String()
+		}
+	}
+	return CheckURLs(strings.Join(list, ","))
+}

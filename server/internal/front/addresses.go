@@ -65,7 +65,7 @@ func Bind(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, cer
 	a.web.Protocols.SetHTTP2(true)
 	a.web.Protocols.SetUnencryptedHTTP2(true)
 	a.monitors = &http.Server{
-		Handler: http.HandlerFunc(a.probe), ErrorLog: logging.ForHTTP(log), ReadHeaderTimeout: set.HandshakeTimeout(),
+		Handler: newOriginPolicy(set).Filter(http.HandlerFunc(a.probe)), ErrorLog: logging.ForHTTP(log), ReadHeaderTimeout: set.HandshakeTimeout(),
 	}
 	if a.endpoints, err = listenClients(set); err != nil {
 		return nil, err

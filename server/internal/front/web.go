@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/gateway"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
+	"github.com/holdfast-db/holdfast/server/internal/origin"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
@@ -80,14 +81,26 @@ func (f *Front) unknownFieldLogger() func(message, field string) {
 // accessFilter runs before any handler. It rewrites old paths, refuses unknown host names (against DNS rebinding) and
 // origins, and adds the CORS headers.
 type accessFilter struct {
-	next    http.Handler
-	hosts   map[string]bool // nil allows any host
-	origins originPolicy
-	alpha   bool // serve /v3alpha/
+	next  http.Handler
+	hosts map[string]bool // nil allows any host
+	alpha bool            // serve /v3alpha/
 }
 
 func newAccessFilter(set *settings.Settings, next http.Handler) *accessFilter {
-	return &accessFilter{next: next, hosts: whitelist(set.HostWhitelist), origins: newOriginPolicy(set), alpha: set.EnableV3Alpha}
+	orPreflight := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodOptions { // the response to a browser's preflight request has only the CORS headers
+			next.ServeHTTP(w, r)
+		}
+	})
+	return &accessFilter{next: newOriginPolicy(set).Filter(orPreflight), hosts: whitelist(set.HostWhitelist), alpha: set.EnableV3Alpha}
+}
+
+func newOriginPolicy(set *settings.Settings) origin.Policy {
+	names := splitList(set.HostWhitelist)
+	for _, u := range set.AdvertiseClient {
+		names = append(names, u.Hostname())
+	}
+	return origin.NewPolicy(set.CORS, names...)
 }
 
 // whitelist parses a comma-separated list of allowed names. If the list is empty or contains "*", it returns nil, which
@@ -113,15 +126,6 @@ func (a *accessFilter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// With TLS, the client has already verified the host name against the certificate.
 	if host := hostOf(r); r.TLS == nil && a.hosts != nil && !a.hosts[host] {
 		http.Error(w, unknownHostText(host), http.StatusMisdirectedRequest)
-		return
-	}
-	if !a.origins.allowsAny() && !a.origins.trusts(r) {
-		refuseOrigin(w, r)
-		return
-	}
-	a.origins.addHeaders(w.Header(), r.Header.Get("Origin"))
-	if r.Method == http.MethodOptions {
-		w.WriteHeader(http.StatusOK)
 		return
 	}
 	a.next.ServeHTTP(w, r)

@@ -15,6 +15,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
+	"github.com/holdfast-db/holdfast/server/internal/origin"
 )
 
 // webSockets serves the JSON gateway over WebSocket, in etcd's format. A connection is one POST to
@@ -25,7 +26,7 @@ import (
 // deadline drops a client that stops reading (clientConn).
 type webSockets struct {
 	gateway         http.Handler
-	origins         originPolicy
+	origins         origin.Policy
 	messageBytesMax int64
 
 	sockets portmux.Conns // net/http does not track a connection after the upgrade
@@ -47,9 +48,9 @@ func (s *webSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	// An untrusted origin has passed accessFilter only with --cors=*. Any page can make a browser present its client
 	// certificate, so "*" does not cover such a connection.
-	trusted := s.origins.trusts(r)
+	trusted := s.origins.Trusts(r)
 	if !trusted && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-		refuseOrigin(w, r)
+		origin.Refuse(w, r)
 		return
 	}
 	s.running.RLock()

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
+	"github.com/holdfast-db/holdfast/server/internal/origin"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/transport"
@@ -58,7 +59,7 @@ func (h host) Listen(w recovery.Waiting) (stop func(), err error) {
 	}
 	handler := &peerhttp.Waiting{Member: w, Reads: peerhttp.ReadLog{Log: h.Logger}}
 	server := http.Server{
-		Handler: handler, ErrorLog: logging.ForHTTP(h.Logger), ReadTimeout: h.f.Settings.HandshakeTimeout(), ConnContext: peerhttp.WithConn,
+		Handler: origin.RefuseAll(handler), ErrorLog: logging.ForHTTP(h.Logger), ReadTimeout: h.f.Settings.HandshakeTimeout(), ConnContext: peerhttp.WithConn,
 	}
 	var serving sync.WaitGroup
 	requests := portmux.NewHandoff()
