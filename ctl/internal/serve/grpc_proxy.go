@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/server/proxy/grpcproxy"
+	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 const grpcProxyHelp = `Reduce the load that many clients put on a cluster. The proxy coalesces watches on
@@ -18,8 +20,7 @@ the same keys, sends lease keep-alives over one stream, and caches serializable
 reads. Requests go to the healthy members in round-robin order, or to all members if
 none is healthy. Watches and keep-alives move away from an unhealthy member. With
 --namespace, the proxy adds a prefix to every key, and removes it from responses.
-That is no access control: leases, snapshots and administration still reach the whole
-cluster.
+It then refuses snapshots, administration, and the revocation of other clients' leases.
 
 A serializable read can miss a recent write, even the client's own. With
 --experimental-serializable-ordering, it sees every put, deletion and transaction that
@@ -48,7 +49,7 @@ const grpcProxyExample = `  # a proxy for three members, and a client of it
 
   # TLS on both sides; the certificate presented to members must not have a common name
   holdfast grpc-proxy start --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert proxy.crt --key proxy.key \
-    --cert-file server.crt --key-file server.key --listen-addr 10.0.1.1:23790`
+    --cert-file server.crt --key-file server.key --trusted-ca-file ca.crt --listen-addr 10.0.1.1:23790`
 
 type grpcProxyFlags struct {
 	config    grpcproxy.Config
@@ -100,9 +101,11 @@ func (f *grpcProxyFlags) bindClients(cmd *cobra.Command) {
 	flags.StringVar(&c.ListenAddr, "listen-addr", c.ListenAddr, "HOST:PORT at which clients connect to the proxy")
 	flags.StringVar(&c.AdvertiseURL, "advertise-client-url", c.AdvertiseURL, "address at which clients reach the proxy; returned as the member list")
 	flags.StringVar(&c.MetricsAddr, "metrics-addr", "", "URL of an additional listener for /metrics, /health, /proxy/metrics and /proxy/health")
+	flags.StringVar(&c.CORS, "cors", "", "origins of the web pages that may send HTTP requests, separated by commas; * for all")
 	flags.StringVar(&c.ClientTLS.CertFile, "cert-file", "", "server certificate (PEM) presented to clients")
 	flags.StringVar(&c.ClientTLS.KeyFile, "key-file", "", "private key (PEM) for --cert-file")
 	flags.StringVar(&c.ClientTLS.TrustedCAFile, "trusted-ca-file", "", "CA certificates (PEM) for verifying clients; makes client certificates mandatory")
+	flags.BoolVar(&c.AllowClientsWithoutCert, "allow-clients-without-cert", false, "with --cert, listen beyond loopback even without --trusted-ca-file")
 	flags.StringVar(&c.ClientTLS.CRLFile, "client-crl-file", "", "refuse the client certificates that this revocation list (CRL) names")
 	flags.StringSliceVar(&f.suites, "listen-cipher-suites", nil, "cipher suites for TLS 1.2, by their Go names (default: Go's list)")
 	flags.StringVar(&c.ClientTLS.MinVersion, "tls-min-version", c.ClientTLS.MinVersion, "minimum TLS version: TLS1.2 or TLS1.3")
@@ -134,6 +137,9 @@ func (f *grpcProxyFlags) bindWork(cmd *cobra.Command) {
 func (f *grpcProxyFlags) start(ctx context.Context, log *slog.Logger) error {
 	c := f.config
 	c.Log, c.ClientTLS.CipherSuites = log, strings.Join(f.suites, ",")
+	if err := settings.CheckOrigins(c.CORS); err != nil {
+		return cli.ExitWith(cli.ExitConfig, fmt.Errorf("--cors: %w", err))
+	}
 	discovered, err := f.discovery.LookUp(ctx, c.MembersFiles.TrustedCAFile, log)
 	if err != nil {
 		return cli.ExitWith(cli.ExitConfig, err)

@@ -7,8 +7,12 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"net"
+	"net/url"
+	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/server/internal/origin"
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
 )
 
@@ -31,6 +35,7 @@ type Config struct {
 	// AdvertiseURL is the address at which clients reach this proxy. MemberList returns
 	// it; if it is "", MemberList returns the members.
 	AdvertiseURL string
+	CORS         string // origins of the web pages that may send HTTP requests, separated by commas; * for all
 
 	Namespace string
 	Ordering  bool // serializable reads never go back in time
@@ -47,6 +52,9 @@ type Config struct {
 	AutoTLS         bool
 	DataDir         string
 	SelfSignedYears uint
+	// AllowClientsWithoutCert lets a proxy that has a certificate for the members listen beyond loopback without
+	// ClientTLS.TrustedCAFile.
+	AllowClientsWithoutCert bool
 
 	SendBytesMax, RecvBytesMax int // size limits of messages to and from members
 
@@ -106,7 +114,31 @@ func (c *Config) check() error {
 		return err
 	}
 	_, err = tlsconf.CipherSuites(c.ClientTLS.CipherSuites, oldest)
-	return errors.Join(err, c.checkCertificate())
+	return errors.Join(err, c.checkCertificate(), c.checkExposure())
+}
+
+// checkExposure rejects a proxy that would lend its certificate to every machine that reaches it.
+func (c *Config) checkExposure() error {
+	certified := c.MembersFiles.CertFile != "" ||
+		c.MembersTLS != nil && (len(c.MembersTLS.Certificates) > 0 || c.MembersTLS.GetClientCertificate != nil)
+	if !certified || c.ClientTLS.TrustedCAFile != "" || c.AllowClientsWithoutCert {
+		return nil
+	}
+	address, err := net.ResolveTCPAddr("tcp", c.ListenAddr)
+	if err != nil || address.IP.IsLoopback() {
+		return err
+	}
+	return fmt.Errorf("any client that reaches --listen-addr %s would use the members with the proxy's --cert: require client "+
+		"certificates with --trusted-ca-file, --cert-file and --key-file, listen on loopback, or pass --allow-clients-without-cert", c.ListenAddr)
+}
+
+// origins returns the rule for web pages, which is a member's rule.
+func (c *Config) origins() origin.Policy {
+	_, address, found := strings.Cut(c.AdvertiseURL, "://")
+	if !found {
+		address = c.AdvertiseURL
+	}
+	return origin.NewPolicy(c.CORS, (&url.URL{Host: address}).Hostname())
 }
 
 func (c *Config) checkCertificate() error {

@@ -59,7 +59,7 @@
 // further requests for that lease are coalesced into the next keep-alive. The proxy renews a lease
 // only at a client's request, so the lease of a dead client expires at the same time as without a
 // proxy. A client's stream ends with etcd's timeout if a keep-alive gets no response in time
-// (renewalTimeout).
+// (renewalTimeout). A member checks the token of each client that joins ([renewalUpstream.checkToken]).
 //
 // # Unhealthy members
 //
@@ -74,7 +74,8 @@
 // # Other services
 //
 // Lock and Election also use the namespace. Auth, maintenance, membership and health requests are
-// forwarded as raw bytes ([forwarder]). MemberList returns the proxies ([clusterServer]), which
+// forwarded as raw bytes ([forwarder]). A namespace refuses most of them, and the revocation of
+// other clients' leases ([namespacedLeases]). MemberList returns the proxies ([clusterServer]), which
 // discover each other through keys ([resolver]).
 //
 // # Differences from etcd's proxy
@@ -86,7 +87,8 @@
 //     callers, and checks only the first caller's permission, once.
 //   - The proxy leaves a member that is connected but unhealthy; etcd's proxy keeps using it.
 //   - The proxy doesn't renew leases on its own; etcd's proxy does for up to one TTL.
-//   - Locks and elections are inside the namespace. In etcd's proxy they are outside.
+//   - A namespace confines its clients. In etcd's proxy, locks, elections, lease revocations,
+//     snapshots and administration reach the whole cluster.
 //   - RangeStream, WatchProgressRequest, client-chosen watch IDs, fragments and MemberPromote work.
 //     In etcd's proxy they don't.
 //   - A serializable read that would go back in time becomes a linearizable read; etcd's proxy
@@ -101,6 +103,5 @@
 //   - Like etcd's proxy, this proxy doesn't serve JSON over HTTP (/v3/…); members do.
 //   - Watches with different tokens or different ranges aren't coalesced, even if the ranges
 //     overlap.
-//   - The namespace applies only to keys. Leases, snapshots, compactions and administration concern
-//     the whole cluster.
+//   - Compactions and lease IDs concern the whole cluster, also with a namespace.
 package grpcproxy

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -20,18 +22,34 @@ import (
 type forwarder struct {
 	conn  grpc.ClientConnInterface
 	cache *cache
-	// namespaced withholds the lineage, so that a client doesn't take the proxy's keys for the members' keys.
+	// namespaced restricts the methods to those of allowedInNamespace. It also withholds the lineage, so that a client
+	// doesn't take the proxy's keys for the members' keys.
 	namespaced bool
 }
 
 // forwarded lists the services whose calls are forwarded. Auth must be first.
 var forwarded = []string{"/etcdserverpb.Auth/", "/etcdserverpb.Cluster/", "/etcdserverpb.Maintenance/", "/grpc.health.v1.Health/"}
 
+// allowedInNamespace lists the forwarded methods that a client of a namespace may call. The others reveal keys outside
+// the namespace (a snapshot, a hash, a new member), or administer the whole cluster.
+var allowedInNamespace = []string{
+	pb.Auth_Authenticate_FullMethodName, pb.Auth_AuthStatus_FullMethodName, pb.Maintenance_Status_FullMethodName,
+	healthpb.Health_Check_FullMethodName, healthpb.Health_List_FullMethodName, healthpb.Health_Watch_FullMethodName,
+}
+
+var errWholeCluster = status.Error(codes.PermissionDenied,
+	"holdfast: the request concerns the whole cluster, but the proxy has a --namespace: send the request to a member")
+
 // handle is the grpc.StreamHandler for methods that have no registered handler.
 func (f *forwarder) handle(_ any, ss grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(ss)
-	if !isForwarded(method) {
+	switch {
+	case !isForwarded(method):
 		return status.Errorf(codes.Unimplemented, "unknown method %s", method)
+	case f.namespaced && method == pb.Maintenance_Alarm_FullMethodName:
+		return f.listAlarms(ss)
+	case f.namespaced && !slices.Contains(allowedInNamespace, method):
+		return errWholeCluster
 	}
 	ctx, cancel := context.WithCancel(ss.Context())
 	defer cancel()
@@ -48,6 +66,22 @@ func (f *forwarder) handle(_ any, ss grpc.ServerStream) error {
 		f.cache.clear(0) // permissions may have changed
 	}
 	return err
+}
+
+// listAlarms forwards a request for the alarms, which `endpoint health` sends, but no request that changes them.
+func (f *forwarder) listAlarms(ss grpc.ServerStream) error {
+	r := &pb.AlarmRequest{}
+	if err := ss.RecvMsg(r); err != nil {
+		return err
+	}
+	if r.Action != pb.AlarmRequest_GET {
+		return errWholeCluster
+	}
+	resp, err := pb.NewMaintenanceClient(f.conn).Alarm(ss.Context(), r)
+	if err != nil {
+		return err
+	}
+	return ss.SendMsg(resp)
 }
 
 func isForwarded(method string) bool {

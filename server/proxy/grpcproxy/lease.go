@@ -2,7 +2,6 @@ package grpcproxy
 
 import (
 	"context"
-	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
@@ -10,11 +9,10 @@ import (
 // leaseServer forwards lease requests. Keep-alives are multiplexed onto shared streams.
 type leaseServer struct {
 	pb.UnsafeLeaseServer
-	client    pb.LeaseClient
-	renewals  *renewalHub
-	namespace namespace
-	cache     *cache
-	latest    *latestRevision
+	client   pb.LeaseClient
+	renewals *renewalHub
+	cache    *cache
+	latest   *latestRevision
 }
 
 var _ pb.LeaseServer = (*leaseServer)(nil)
@@ -31,17 +29,8 @@ func (s *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 	return resp, err
 }
 
-// LeaseTimeToLive returns only the keys in the namespace.
 func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	resp, err := s.client.LeaseTimeToLive(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	resp.Keys = slices.DeleteFunc(resp.Keys, func(key []byte) bool { return !s.namespace.has(key) })
-	for i, key := range resp.Keys {
-		resp.Keys[i] = s.namespace.strip(key)
-	}
-	return resp, nil
+	return s.client.LeaseTimeToLive(ctx, r)
 }
 
 func (s *leaseServer) LeaseLeases(ctx context.Context, r *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {

@@ -30,7 +30,7 @@ func (p *Proxy) openMetrics(w *web, secure bool) error {
 		l = tls.NewListener(l, p.port.tls)
 	}
 	p.config.Log.Info("gRPC proxy listening for metrics", "address", u.String())
-	p.metricsServer = &http.Server{Handler: w.handler(false), ReadHeaderTimeout: handshakeTimeout}
+	p.metricsServer = &http.Server{Handler: p.config.origins().Filter(w.handler(false)), ReadHeaderTimeout: handshakeTimeout}
 	p.serve("metrics", func() error { return p.metricsServer.Serve(l) })
 	return nil
 }

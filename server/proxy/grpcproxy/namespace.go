@@ -56,7 +56,7 @@ func (n namespace) end() []byte {
 // strip converts a stored key to the client's key.
 func (n namespace) strip(key []byte) []byte { return key[min(len(n), len(key)):] }
 
-func (n namespace) has(key []byte) bool { return bytes.HasPrefix(key, []byte(n)) }
+func (n namespace) lacks(key []byte) bool { return !bytes.HasPrefix(key, []byte(n)) }
 
 func (n namespace) stripAll(kvs ...*mvccpb.KeyValue) {
 	for _, kv := range kvs {

@@ -116,7 +116,7 @@ func (p *Proxy) open(secure bool) (err error) {
 		return err
 	}
 	w := newWeb(p.client, p.self, p.metrics, p.membersTLS)
-	p.web = &http.Server{Handler: w.handler(p.config.EnablePprof), ReadHeaderTimeout: handshakeTimeout}
+	p.web = &http.Server{Handler: p.config.origins().Filter(w.handler(p.config.EnablePprof)), ReadHeaderTimeout: handshakeTimeout}
 	if err := p.openMetrics(w, secure); err != nil {
 		return err
 	}
@@ -209,10 +209,14 @@ func (p *Proxy) newGRPC() error {
 	pb.RegisterWatchServer(p.grpc, watchServer{hub: &watchHub{
 		ctx: p.ctx, client: pb.NewWatchClient(conn), keys: uncached, namespace: n, latest: p.latest, metrics: p.metrics, upstreams: map[caller]*watchUpstream{},
 	}})
-	pb.RegisterLeaseServer(p.grpc, &leaseServer{
-		client: pb.NewLeaseClient(conn), namespace: n, cache: p.cache, latest: p.latest,
+	var leases pb.LeaseServer = &leaseServer{
+		client: pb.NewLeaseClient(conn), cache: p.cache, latest: p.latest,
 		renewals: &renewalHub{ctx: p.ctx, client: pb.NewLeaseClient(conn), upstreams: map[caller]*renewalUpstream{}},
-	})
+	}
+	if n != "" {
+		leases = newNamespacedLeases(leases, n)
+	}
+	pb.RegisterLeaseServer(p.grpc, leases)
 	v3lockpb.RegisterLockServer(p.grpc, &lockServer{client: v3lockpb.NewLockClient(conn), namespace: n, cache: p.cache})
 	v3electionpb.RegisterElectionServer(p.grpc, &electionServer{client: v3electionpb.NewElectionClient(conn), namespace: n, cache: p.cache})
 	registerCluster(p.grpc, &clusterServer{members: pb.NewClusterClient(conn), advertise: p.config.AdvertiseURL, resolver: p.startResolver()})

@@ -154,7 +154,7 @@ func (s *renewalStream) flush(conn keepAliveServer) (sent int, settled bool, err
 }
 
 func (s *renewalStream) receive(conn keepAliveServer, u *renewalUpstream) error {
-	for s.waitForRoom() {
+	for first := true; s.waitForRoom(); first = false {
 		req, err := conn.Recv()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -163,6 +163,11 @@ func (s *renewalStream) receive(conn keepAliveServer, u *renewalUpstream) error 
 			return err
 		}
 		s.addUnanswered()
+		if first {
+			if err := u.checkToken(conn.Context(), req.ID); err != nil {
+				return err
+			}
+		}
 		u.renew(req.ID, s)
 	}
 	return nil

@@ -23,6 +23,7 @@ type renewalUpstream struct {
 
 	mu       sync.Mutex
 	renewals map[int64]*renewal // in flight, by lease ID
+	accepted bool               // a member has accepted the caller's token
 	users    int                // number of client streams; guarded by the hub's mutex
 }
 
@@ -36,6 +37,21 @@ func (r *renewal) all() []*renewalStream { return append(r.current, r.next...) }
 
 func (r *renewal) has(s *renewalStream) bool {
 	return slices.Contains(r.current, s) || slices.Contains(r.next, s)
+}
+
+// checkToken precedes a client's first renewal. A member's stream outlives its token, so a client that joins an accepted
+// stream must first show on a separate stream that the token is still valid.
+func (u *renewalUpstream) checkToken(ctx context.Context, lease int64) error {
+	u.mu.Lock()
+	accepted := u.accepted
+	u.mu.Unlock()
+	if !accepted || u.caller.token == "" {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	_, err := u.renewOnce(ctx, lease)
+	return err
 }
 
 // renew requests a renewal of a lease on behalf of a client's stream.
@@ -91,6 +107,7 @@ func (u *renewalUpstream) receive(resp *pb.LeaseKeepAliveResponse) {
 func (u *renewalUpstream) finish(lease int64) []*renewalStream {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	u.accepted = true
 	r := u.renewals[lease]
 	if r == nil {
 		return nil
@@ -147,8 +164,6 @@ func (u *renewalUpstream) renewOnce(ctx context.Context, lease int64) (*pb.Lease
 	if err != nil {
 		return nil, err
 	}
-	if err := stream.Send(&pb.LeaseKeepAliveRequest{ID: lease}); err != nil {
-		return nil, err
-	}
+	_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: lease}) // Recv gets the stream's error
 	return stream.Recv()
 }
