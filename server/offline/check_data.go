@@ -137,6 +137,20 @@ func CheckData(d DataDirs) (c DataCheck, err error) {
 	return c, err
 }
 
+// ReadWhole reads a stopped member's data, and refuses data of which a part is known to be missing.
+func ReadWhole(d DataDirs) (found *replica.Checkup, err error) {
+	err = d.lockedForReading(func(fs disk.FS) error {
+		if found, err = replica.Check(fs, d.Data, d.log()); err != nil {
+			return err
+		}
+		if len(found.Missing) > 0 {
+			return errors.New(found.Missing[0])
+		}
+		return found.Start
+	})
+	return found, err
+}
+
 // check verifies the WAL and the snapshots.
 func (d DataDirs) check(fs disk.FS) (DataCheck, error) {
 	reads := disk.RecordReadErrors(fs)

@@ -28,7 +28,7 @@ import (
 //	entry      1 type, 2 term, 3 index, 4 data
 //	request    one of writeRequests, or another field for a request that changes no imported data
 //	change     2 type (0 adds a voter), 4 the member as JSON
-//	state      1 term, 3 commit index
+//	state      1 term, 2 vote, 3 commit index
 //	snapshot   1 index
 //
 // A restore of N members writes N changes in term 1, and a snapshot at index N.
@@ -53,7 +53,9 @@ var writeRequests = []protowire.Number{
 // etcdWAL summarizes consecutive segments.
 type etcdWAL struct {
 	Restore
-	last, snapshot, commit uint64 // indexes
+	last, snapshot, commit uint64         // indexes
+	lastTerm               uint64         // of the last entry
+	hard                   raft.HardState // the last term and vote
 	// writes are the ascending indexes of the entries that hold writes. A snapshot from the leader counts as one write.
 	writes []uint64
 	// damaged is true if a segment ends with a torn or damaged frame.
@@ -128,10 +130,12 @@ func (w *etcdWAL) add(kind uint64, data []byte) bool {
 		if w.onEntry != nil {
 			w.onEntry(f[3].number, request)
 		}
-		w.addEntry(f[3].number, isWrite(request))
+		w.addEntry(f[3].number, writeIn(request) != 0)
+		w.lastTerm = f[2].number
 		return ok && !w.ran && f[1].number == entryChange && f[2].number == 1 && w.addVoter(f[4].bytes)
 	case recordState:
 		w.commit = max(w.commit, f[3].number)
+		w.hard = raft.HardState{Term: raft.Term(f[1].number), Vote: raft.NodeID(f[2].number)}
 		return ok && f[1].number == 1
 	case recordSnapshot:
 		if w.snapshot = f[1].number; w.ran && w.snapshot > w.last {
@@ -153,20 +157,20 @@ func (w *etcdWAL) addEntry(index uint64, write bool) {
 	}
 }
 
-// isWrite reports whether an entry's data is one of writeRequests.
-func isWrite(request []byte) bool {
+// writeIn returns the one of writeRequests that an entry's data has, or 0.
+func writeIn(request []byte) protowire.Number {
 	const v2 = 2 // the request of the v2 API, or its method if the data is such a request itself
 	for len(request) > 0 {
 		number, _, size := protowire.ConsumeField(request)
 		if size < 0 || number == v2 {
-			return false
+			return 0
 		}
 		if slices.Contains(writeRequests, number) {
-			return true
+			return number
 		}
 		request = request[size:]
 	}
-	return false
+	return 0
 }
 
 // addVoter accepts voters in the order of their IDs, as a restore writes them.
