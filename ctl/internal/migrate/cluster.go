@@ -7,13 +7,17 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -36,15 +40,15 @@ func (i identity) String() string {
 // identify returns the identity of a client's cluster, and the header of the member that responded.
 func identify(ctx context.Context, c *clientv3.Client) (identity, *pb.ResponseHeader, error) {
 	var header metadata.MD
-	status, err := pb.NewMaintenanceClient(c.ActiveConnection()).Status(ctx, &pb.StatusRequest{}, grpc.Header(&header), grpc.WaitForReady(true))
+	response, err := pb.NewMaintenanceClient(c.ActiveConnection()).Status(ctx, &pb.StatusRequest{}, grpc.Header(&header), grpc.WaitForReady(true))
 	if err != nil {
 		return identity{}, nil, clientv3.ContextError(ctx, err)
 	}
-	id := identity{ID: strconv.FormatUint(status.Header.GetClusterId(), 16)}
+	id := identity{ID: strconv.FormatUint(response.Header.GetClusterId(), 16)}
 	if lineage := api.LineageOf(header); lineage != 0 {
 		id.Lineage = strconv.FormatUint(lineage, 16)
 	}
-	return id, status.Header, nil
+	return id, response.Header, nil
 }
 
 // cluster has a session with each voting member that responds. Learners serve too few requests to be checked.
@@ -182,11 +186,7 @@ func (m *member) explain(err error) error {
 
 // ask sends one request to a member.
 func ask[Response any](m *member, request func(context.Context) (Response, error)) (Response, error) {
-	return askWithin(m, m.timeout, request)
-}
-
-func askWithin[Response any](m *member, timeout time.Duration, request func(context.Context) (Response, error)) (Response, error) {
-	ctx, cancel := context.WithTimeout(m.Context, timeout)
+	ctx, cancel := context.WithTimeout(m.Context, m.timeout)
 	defer cancel()
 	response, err := request(ctx)
 	if err != nil {
@@ -195,11 +195,55 @@ func askWithin[Response any](m *member, timeout time.Duration, request func(cont
 	return response, err
 }
 
+// askLong sends a request that may read all data. That request may outlast the timeout while the member responds to probes.
+func askLong[Response any](m *member, request func(context.Context) (Response, error)) (Response, error) {
+	ctx, cancel := context.WithTimeout(m.Context, max(m.timeout, hashTimeout))
+	defer cancel()
+	var silent atomic.Bool
+	go func() {
+		silent.Store(m.awaitSilence(ctx))
+		cancel()
+	}()
+	response, err := request(ctx)
+	if err != nil && silent.Load() {
+		return response, cli.ExitWith(cli.ExitUnavailable, m.explain(fmt.Errorf("no response within %v", m.timeout)))
+	}
+	if err != nil {
+		err = m.explain(m.Explain(err))
+	}
+	return response, err
+}
+
+// awaitSilence returns true once a probe has timed out, or false once ctx ends. The probe is gRPC's health check,
+// because etcd's other requests can wait for a lock that a hash holds.
+func (m *member) awaitSilence(ctx context.Context) bool {
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(retryPause):
+		}
+		probe, cancel := context.WithTimeout(ctx, m.timeout)
+		_, err := healthpb.NewHealthClient(m.ActiveConnection()).Check(probe, &healthpb.HealthCheckRequest{}, grpc.WaitForReady(true))
+		cancel()
+		if status.Code(err) == codes.DeadlineExceeded {
+			return true
+		}
+	}
+}
+
+// hashOfNothing is the HashKV of a store without history: the CRC-32C of "key".
+const hashOfNothing = 1084519789
+
 // hash returns the HashKV of a revision, or of the current revision for 0.
 func (m *member) hash(revision int64) (*clientv3.HashKVResponse, error) {
-	return askWithin(m, max(m.timeout, hashTimeout), func(ctx context.Context) (*clientv3.HashKVResponse, error) {
+	h, err := askLong(m, func(ctx context.Context) (*clientv3.HashKVResponse, error) {
 		return m.HashKV(ctx, m.endpoint, revision)
 	})
+	if err == nil && revision == 0 && h.Hash == hashOfNothing && h.CompactRevision < 0 && h.Header.Revision > 1 {
+		return m.hash(h.Header.Revision) // after a compaction at revision 0, etcd has returned that compaction's hash
+	}
+	return h, err
 }
 
 // errDiverged means that the members of one cluster have different keys.

@@ -79,7 +79,13 @@ func (s *step) bind(cmd *cobra.Command, do func(context.Context) (outcome, error
 			return err
 		}
 		defer s.journal.close()
-		result, err := do(cmd.Context())
+		ctx, stop := cli.UntilSignal(cmd.Context()) // so that an interrupted step removes its partial files
+		defer stop()
+		context.AfterFunc(ctx, stop) // a second signal ends the process
+		result, err := do(ctx)
+		if err != nil && ctx.Err() != nil {
+			return cli.ExitWith(cli.ExitNo, fmt.Errorf("the step was interrupted: %w", err))
+		}
 		if err != nil {
 			return err
 		}
@@ -112,6 +118,7 @@ type report struct {
 	Snapshot    string    `json:"snapshot,omitempty"`
 	Revision    int64     `json:"revision,omitempty"`
 	ConfirmedAt time.Time `json:"confirmed_at,omitzero"`
+	Leader      string    `json:"leader,omitempty"` // of the old cluster, at the confirmation
 	Warnings    []string  `json:"warnings,omitempty"`
 	Next        []string  `json:"next"`
 }
@@ -120,7 +127,7 @@ func (s *step) print(out *cli.Printer, result outcome) error {
 	j := s.journal
 	r := report{
 		Phase: j.Phase, From: j.From, OldCluster: j.OldCluster.ID, NewCluster: j.NewCluster.ID,
-		ConfirmedAt: j.ConfirmedAt, Warnings: s.warnings, Next: result.next,
+		ConfirmedAt: j.ConfirmedAt, Leader: j.ConfirmedUpTo.Names[j.ConfirmedUpTo.Leader], Warnings: s.warnings, Next: result.next,
 	}
 	if j.Old != nil {
 		r.Snapshot = j.snapshotFile()

@@ -18,9 +18,9 @@ func newConfirm() *cobra.Command {
 		Use:   "confirm DIR",
 		Short: "Verify that the old cluster still equals the snapshot",
 		Long: `Verify that the old cluster is still fenced, and that its keys, leases, users, roles and
-passwords are those of the snapshot. The fence doesn't block changes of users and roles, and
-no later step can see such a change. Run this step therefore just before you stop the old
-cluster, and stop that cluster only if this step succeeds.`,
+passwords are those of the snapshot. The fence doesn't block changes of users and roles, so
+run this step just before you stop the old cluster, and stop that cluster only if this step
+succeeds.`,
 		Example: "  holdfast migrate confirm /var/tmp/migration --user root && ./switch-all-machines",
 	}
 	s.bindAllowMissing(cmd)
@@ -41,6 +41,9 @@ func (s *step) confirm(ctx context.Context) (outcome, error) {
 	if err := j.enter(prepared); err != nil { // an earlier confirmation must not outlive a failure
 		return outcome{}, err
 	}
+	if j.ConfirmedUpTo, err = c.position(); err != nil {
+		return outcome{}, err
+	}
 	if err := s.checkUnchanged(c); err != nil {
 		return outcome{}, fmt.Errorf("%w\ndon't stop %s: repeat `%s`, or run `%s`", err, j.From, s.command("prepare"), s.command("abort"))
 	}
@@ -49,11 +52,15 @@ func (s *step) confirm(ctx context.Context) (outcome, error) {
 	if err := j.enter(confirmed); err != nil {
 		return outcome{}, err
 	}
+	finish := s.command("finish")
+	if j.New.AuthEnabled {
+		finish += ", and " + stoppedChoice
+	}
 	return outcome{
-		summary: fmt.Sprintf("%s is fenced, and equals the snapshot: %v", j.From, j.Old),
+		summary: fmt.Sprintf("%s is fenced, and equals the snapshot: %v\nleader: %s", j.From, j.Old, j.ConfirmedUpTo.name(j.ConfirmedUpTo.Leader)),
 		next: []string{
 			fmt.Sprintf("on every machine at once: kill %s with SIGKILL, keep it from restarting, and start %s", j.From, j.to()),
-			"then: " + s.command("finish"),
+			"then: " + finish,
 		},
 	}, nil
 }

@@ -12,6 +12,9 @@
 //
 // At most one of the two clusters ever has its fence lifted, because neither branch leads to the other.
 //
+// The fence doesn't block changes of users and roles. confirm finds those that precede it, and records a position in
+// the old cluster's log, after which finish looks for the others in the stopped leader's data directory.
+//
 // etcd accepts an alarm for any member ID, so the fence has a random ID that the journal records first. Holdfast accepts
 // only the IDs of members, and 0, to which an import also converts every ID. Holdfast's own corruption check and a later
 // migration raise the alarm of ID 0 too. So prepare first grants a lease without keys, and records all leases. No lease is

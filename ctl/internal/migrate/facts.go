@@ -25,6 +25,8 @@ type facts struct {
 	Hash     uint32 `json:"hash_kv"`
 	// KeysSHA256 covers the current keys without their history. If set, it is compared in place of Hash.
 	KeysSHA256 string `json:"keys_sha256,omitempty"`
+	// PageEnds divide those keys into pages; see keysDigest.
+	PageEnds [][]byte `json:"page_ends,omitempty"`
 	// Leases, Users and Roles map each ID or name to a description. Names are quoted, because they may not be UTF-8.
 	Leases map[string]string `json:"leases"`
 	Users  map[string]string `json:"users"`
@@ -168,22 +170,21 @@ func (f *facts) readAuthStatus(m *member) error {
 	if status.Code(err) != codes.Unimplemented {
 		return err
 	}
-	database, err := askWithin(m, max(m.timeout, hashTimeout), func(ctx context.Context) (*pb.HashResponse, error) {
+	database, err := askLong(m, func(ctx context.Context) (*pb.HashResponse, error) {
 		return pb.NewMaintenanceClient(m.ActiveConnection()).Hash(ctx, &pb.HashRequest{})
 	})
 	f.DatabaseHash = database.GetHash()
 	return err
 }
 
-// keysPerPage keeps a response of the largest values below gRPC's limit of 2 GiB.
-const keysPerPage = 1000
-
-// keysDigest reads all keys at a revision, and returns their SHA-256.
-func (m *member) keysDigest(revision int64) (string, error) {
+// keysDigest reads all keys at a revision, and returns their SHA-256, which doesn't depend on pageEnds. Those ascending
+// keys bound the requests, because etcd counts all keys in a request's range, whatever the limit.
+func (m *member) keysDigest(revision int64, pageEnds [][]byte) (string, error) {
 	digest := sha256.New()
-	for from := "\x00"; ; {
-		page, err := askWithin(m, max(m.timeout, hashTimeout), func(ctx context.Context) (*clientv3.GetResponse, error) {
-			return m.Get(ctx, from, clientv3.WithFromKey(), clientv3.WithRev(revision), clientv3.WithLimit(keysPerPage))
+	ends := slices.Concat(pageEnds, [][]byte{{0}}) // the last range has no end
+	for from := "\x00"; len(ends) > 0; {
+		page, err := askLong(m, func(ctx context.Context) (*clientv3.GetResponse, error) {
+			return m.Get(ctx, from, clientv3.WithRange(string(ends[0])), clientv3.WithRev(revision), clientv3.WithLimit(keysPerPage))
 		})
 		if err != nil {
 			return "", err
@@ -193,9 +194,10 @@ func (m *member) keysDigest(revision int64) (string, error) {
 			from = string(kv.Key) + "\x00"
 		}
 		if !page.More {
-			return hex.EncodeToString(digest.Sum(nil)), nil
+			from, ends = string(ends[0]), ends[1:]
 		}
 	}
+	return hex.EncodeToString(digest.Sum(nil)), nil
 }
 
 // differences describes how got departs from f. The result is empty if the two agree.

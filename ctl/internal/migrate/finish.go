@@ -12,13 +12,15 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/server/offline"
 )
 
 // finishStep has the flags of finish.
 type finishStep struct {
 	step
-	wait, confirmedWithin time.Duration
-	unfenced              bool
+	wait, confirmedWithin    time.Duration
+	unfenced, usersUnchanged bool
+	old                      offline.DataDirs // of the old cluster's last leader
 }
 
 func newFinish() *cobra.Command {
@@ -31,12 +33,17 @@ users and roles with the values that "holdfast migrate confirm" saw in the old c
 all are equal, disarm the fence's alarm in the new cluster, which then accepts writes. The
 migration can't be aborted afterwards. The old cluster's data stays fenced.
 
+With auth enabled, the command needs --old-data-dir or --users-unchanged.
+
 After a difference, the exit code is 65, and no alarm is disarmed.`,
-		Example: "  holdfast migrate finish /var/tmp/migration --user root",
+		Example: "  holdfast migrate finish /var/tmp/migration --user root --old-data-dir /var/lib/etcd",
 	}
 	cmd.Flags().DurationVar(&s.wait, "wait", time.Minute, "time to wait for the members of the new cluster")
-	cmd.Flags().DurationVar(&s.confirmedWithin, "confirmed-within", 15*time.Minute, "refuse an older confirmation, because the old cluster may have changed since")
+	cmd.Flags().DurationVar(&s.confirmedWithin, "confirmed-within", 15*time.Minute, "without --old-data-dir, refuse an older confirmation, because the old cluster may have changed since")
 	cmd.Flags().BoolVar(&s.unfenced, "accept-unfenced", false, "accept a cluster without the fence: you know that it is the new cluster, and that its alarm was disarmed by hand")
+	cmd.Flags().StringVar(&s.old.Data, "old-data-dir", "", "data directory of the old cluster's stopped leader, to check for changes since confirm")
+	cmd.Flags().StringVar(&s.old.Log, "old-wal-dir", "", "that member's --wal-dir, if set")
+	cmd.Flags().BoolVar(&s.usersUnchanged, "users-unchanged", false, "finish without --old-data-dir: you know that nobody has changed users, roles or passwords since confirm")
 	s.bindAllowMissing(cmd)
 	return s.bind(cmd, s.finish)
 }
@@ -46,11 +53,22 @@ func (s *finishStep) finish(ctx context.Context) (outcome, error) {
 	if !j.in(confirmed, finishing, finished) {
 		return outcome{}, s.wrongPhase()
 	}
+	if s.old.Data == "" && s.old.Log != "" {
+		return outcome{}, cli.ExitWith(cli.ExitUsage, errors.New("--old-wal-dir needs --old-data-dir: add that flag"))
+	}
+	if j.in(confirmed) && j.New.AuthEnabled && s.old.Data == "" && !s.usersUnchanged {
+		return outcome{}, fmt.Errorf("auth is enabled, and %s lacks any change of users or roles that %s has accepted since the confirmation: add %s", j.to(), j.From, stoppedChoice)
+	}
 	c, err := s.awaitNew(ctx)
 	if err != nil {
 		return outcome{}, err
 	}
 	defer c.close()
+	if j.in(confirmed) && s.old.Data != "" {
+		if err := s.checkStopped(); err != nil {
+			return outcome{}, err
+		}
+	}
 	switch fenced := !importedFence.absentFrom(c); {
 	case j.in(finished) && fenced:
 		err = fmt.Errorf("this migration has finished, so the CORRUPT alarm of cluster %s is not its fence: run holdfast status for the next step", c.identity)
@@ -65,14 +83,16 @@ func (s *finishStep) finish(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	s.warnOfOtherAlarms(c, importedFence)
+	if others := importedFence.otherAlarms(c); len(others) > 0 {
+		return outcome{}, fmt.Errorf("the fence is lifted, but cluster %s rejects writes because of %s: run holdfast status for the next step", c.ID, alarmText(others[0]))
+	}
 	return outcome{
 		summary: fmt.Sprintf("the migration has finished: %s cluster %s accepts writes, and began with %v", j.to(), c.ID, j.New),
 		next:    []string{fmt.Sprintf("keep %s disabled, and save a backup; then you may remove %s and its copies", j.From, j.snapshotFile())},
 	}, nil
 }
 
-// retryPause separates the attempts to reach a starting cluster.
+// retryPause separates the attempts to reach a starting cluster, and the probes of a busy member.
 const retryPause = 100 * time.Millisecond
 
 // awaitNew connects to the new cluster, whose members may still be starting.
@@ -108,7 +128,7 @@ func (s *step) requireNew(id identity) error {
 
 func (s *finishStep) compareAndLift(c *cluster) error {
 	j := s.journal
-	if age := time.Since(j.ConfirmedAt); age > s.confirmedWithin && j.in(confirmed) {
+	if age := time.Since(j.ConfirmedAt); age > s.confirmedWithin && j.in(confirmed) && s.old.Data == "" {
 		return fmt.Errorf("the confirmation is %v old, so %s may have changed since: start %[2]s again, and repeat `%s`; if %[2]s has been stopped since the confirmation, add --confirmed-within=%[4]v instead",
 			age.Round(time.Second), j.From, s.command("confirm"), age.Truncate(time.Hour)+2*time.Hour)
 	}
@@ -149,7 +169,7 @@ func (s *step) compare(c *cluster) error {
 		return cli.ExitWith(cli.ExitData, err)
 	}
 	if want.KeysSHA256 != "" {
-		if got.KeysSHA256, err = c.members[0].keysDigest(got.Revision); err != nil {
+		if got.KeysSHA256, err = c.members[0].keysDigest(got.Revision, want.PageEnds); err != nil {
 			return err
 		}
 	}
@@ -214,7 +234,7 @@ func (m *member) objection(want *facts) (string, error) {
 func (m *member) continues(want *facts) (same bool, err error) {
 	if want.KeysSHA256 != "" {
 		var digest string
-		digest, err = m.keysDigest(want.Revision)
+		digest, err = m.keysDigest(want.Revision, want.PageEnds)
 		same = digest == want.KeysSHA256
 	} else {
 		hash, failure := m.hash(want.Revision)

@@ -54,6 +54,8 @@ type attempt struct {
 	New *facts `json:"new,omitempty"`
 
 	ConfirmedAt time.Time `json:"confirmed_at,omitzero"`
+	// ConfirmedUpTo is the position of the latest confirmation.
+	ConfirmedUpTo position `json:"confirmed_up_to,omitzero"`
 	// ConfirmedTerm is the old cluster's Raft term at the attempt's first confirmation. A restart raises the term.
 	ConfirmedTerm uint64 `json:"confirmed_term,omitempty"`
 }
@@ -67,32 +69,46 @@ type journal struct {
 
 func openJournal(dir string, create bool) (*journal, error) {
 	j := &journal{dir: dir}
+	lock := filepath.Join(dir, "migration.lock")
+	absent := fmt.Errorf("%s holds no migration: pass the directory of holdfast migrate prepare, on the machine where that step ran", dir)
 	if create {
 		if err := durable.MkdirAll(dir, 0o700); err != nil {
 			return nil, cli.ExitWith(cli.ExitDisk, err)
 		}
-	} else if _, err := os.Stat(j.file()); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s holds no migration: pass the directory of holdfast migrate prepare, on the machine where that step ran", dir)
+	} else if isMissing(j.file()) && isMissing(lock) {
+		return nil, absent
 	}
 	var err error
-	j.lock, err = disk.OS{}.Lock(filepath.Join(dir, "migration.lock"))
+	j.lock, err = disk.OS{}.Lock(lock)
 	if errors.Is(err, disk.ErrLocked) {
-		return nil, fmt.Errorf("another step of holdfast migrate is using %s: wait until that step has ended", dir)
+		return nil, fmt.Errorf("another step of holdfast migrate is using %s: wait until that step has ended, or interrupt it", dir)
 	}
 	if err != nil {
 		return nil, cli.ExitWith(cli.ExitDisk, err)
 	}
-	if err := j.read(); err != nil {
+	for _, leftover := range []string{j.trialFile(), j.trialFile() + ".part", j.snapshotFile() + ".part"} {
+		_ = os.Remove(leftover) // exists only if a step was killed; a failure must not prevent an abort
+	}
+	if err = j.read(); err == nil && j.in("") && !create {
+		err = absent
+	}
+	if err != nil {
 		j.close()
 		return nil, err
 	}
 	return j, nil
 }
 
+func isMissing(name string) bool {
+	_, err := os.Lstat(name)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 func (j *journal) close() { _ = j.lock.Close() } // the lock file has no content
 
 func (j *journal) file() string         { return filepath.Join(j.dir, "migration.json") }
 func (j *journal) snapshotFile() string { return filepath.Join(j.dir, "snapshot.db") }
+func (j *journal) trialFile() string    { return filepath.Join(j.dir, "migration-trial.db") }
 
 func (j *journal) read() error {
 	content, err := os.ReadFile(j.file())

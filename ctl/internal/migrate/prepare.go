@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -83,9 +82,8 @@ func (s *step) begin(c *cluster) error {
 	if _, err := os.Lstat(j.snapshotFile()); err == nil {
 		return fmt.Errorf("%s exists, and belongs to no current migration: remove that file, or choose another directory", j.snapshotFile())
 	}
-	file := filepath.Join(j.dir, "migration-trial.db")
-	defer os.Remove(file)
-	trial, err := c.members[0].saveSnapshot(file)
+	defer os.Remove(j.trialFile())
+	trial, err := c.members[0].saveSnapshot(j.trialFile())
 	if err != nil {
 		return err
 	}
@@ -94,6 +92,9 @@ func (s *step) begin(c *cluster) error {
 	}
 	if _, err := c.commonTables(c.members[0], (*facts).readAuth); err != nil { // leases still come and go
 		return err
+	}
+	if trial.AuthEnabled {
+		fmt.Fprintln(s.stderr, "auth is enabled, so finish will need", stoppedChoice)
 	}
 	j.attempt = attempt{From: trial.from, OldCluster: c.identity, Fence: uint64(importedFence)}
 	if j.From == etcd {
@@ -161,9 +162,8 @@ func (s *step) save(c *cluster, witness *member, old *facts) error {
 	if err = s.verify(saved, witness, old); err != nil {
 		return errors.Join(err, j.dropSnapshot(fencing))
 	}
-	// An adjustment can change the history, and so HashKV. The versions of etcd also disagree on the hash of a store without keys.
-	if len(saved.adjustments) > 0 || saved.keys == 0 {
-		if saved.KeysSHA256, err = witness.keysDigest(old.Revision); err != nil {
+	if saved.needsDigest {
+		if saved.KeysSHA256, err = witness.keysDigest(old.Revision, saved.PageEnds); err != nil {
 			return err
 		}
 	}

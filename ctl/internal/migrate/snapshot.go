@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
@@ -22,8 +23,11 @@ type snapshot struct {
 	*facts      // without hashes
 	from        string
 	fenced      bool
-	keys        int
 	adjustments []string
+	// needsDigest is true if HashKV can't identify the keys. An adjustment can change the history. The versions of etcd
+	// disagree on the hash of a store without keys. For a compaction's own revision, HashKV fails, or returns that
+	// compaction's hash, which covers removed history.
+	needsDigest bool
 }
 
 // saveSnapshot saves a member's snapshot, and examines the file without keeping its values in memory.
@@ -38,23 +42,41 @@ func (m *member) saveSnapshot(file string) (*snapshot, error) {
 	if err != nil {
 		return nil, cli.ExitWith(cli.ExitData, m.explain(err))
 	}
-	s := &snapshot{facts: factsOf(content), from: etcd, keys: int(content.Store.Keys()), adjustments: report.Adjustments}
+	s := &snapshot{facts: factsOf(content), from: etcd, adjustments: report.Adjustments}
 	s.fenced = slices.Contains(content.Alarms, state.Alarm{Kind: state.AlarmCorrupt})
 	if report.Version == "" {
 		s.from = holdfast
 	}
+	s.needsDigest = len(s.adjustments) > 0 || content.Store.Keys() == 0 || content.Store.CompactRevision() == s.Revision
+	if s.needsDigest {
+		s.PageEnds = pageEnds(content.Store.View())
+	}
 	return s, nil
+}
+
+// keysPerPage keeps a response of the largest values below gRPC's limit of 2 GiB.
+const keysPerPage = 1000
+
+// pageEnds returns the keys that divide a store into pages.
+func pageEnds(store *mvcc.View) (ends [][]byte) {
+	var count int
+	store.Sizes([]byte{0}, []byte{0}, func(k mvcc.KeySize) bool {
+		if count++; count%keysPerPage == 0 {
+			ends = append(ends, slices.Clone(k.Key))
+		}
+		return true
+	})
+	return ends
 }
 
 // checkSnapshotIsSpare refuses a step that would remove the snapshot, unless the old cluster still has the fence or
 // the snapshot's keys. The identity proves nothing, because etcd that starts without its data has its former ID.
 func (s *step) checkSnapshotIsSpare(c *cluster) error {
 	j := s.journal
-	_, err := os.Lstat(j.snapshotFile())
-	if errors.Is(err, fs.ErrNotExist) || !j.in(prepared, confirmed) || !fence(j.Fence).absentFrom(c) {
+	if isMissing(j.snapshotFile()) || !j.in(prepared, confirmed) || !fence(j.Fence).absentFrom(c) {
 		return nil
 	}
-	continues, err := c.witness(j.Witness).continues(j.Old)
+	continues, err := c.witness(j.Witness).continues(j.New)
 	if err != nil || continues {
 		return err
 	}

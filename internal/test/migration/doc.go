@@ -20,7 +20,7 @@
 // With etcd 3.4, the clients use certificates, because that version rejects their new logins after the way back.
 // The watcher reopens a watch that etcd ends with "invalid auth token", which etcd does without a migration too. On
 // Holdfast, that error fails the test.
-// No test limits a pause; TestPauses measures the pauses for bench/README.md. mistakes_test.go has the refusals.
+// No test limits a pause; TestPauses measures the pauses for bench/README.md. mistakes_test.go and stopped_test.go have the refusals.
 //
 //	make migration
 //	go test -count=1 ./internal/test/migration -versions 3.5,3.6 -members 3 -seed 7 -v

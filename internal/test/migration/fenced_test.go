@@ -74,9 +74,9 @@ func (s *site) moveFenced(clients *liveClients, wait time.Duration, create func(
 	next := create(snapshotIn(dir))
 	time.Sleep(wait)
 	poll.Until(s.t, "a read behind the fence", func() bool { return clients.reads.count() > before+1 })
-	s.exits(0, "holdfast migrate finish", "migrate", "confirm", dir)
+	leader, _ := s.confirm(dir)
 	s.switchTo(next)
-	s.exits(0, "has finished", "migrate", "finish", dir)
+	s.exits(0, "has finished", "migrate", "finish", dir, leader)
 }
 
 // moveStopped follows the manual's procedure without a fence.

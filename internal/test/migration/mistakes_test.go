@@ -3,6 +3,7 @@ package migration
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -157,12 +158,12 @@ func TestConfirmFindsChangesBehindTheFence(t *testing.T) {
 				s.exits(0, "", change.command...)
 			}
 			s.exits(65, change.found, "migrate", "confirm", dir)
-			s.exits(1, "not confirmed", "migrate", "finish", dir)
+			s.exits(1, "not confirmed", "migrate", "finish", dir, unchanged)
 			s.exits(0, "", "migrate", "prepare", dir)
 		}
 		s.exits(0, "", "migrate", "confirm", dir)
 		s.switchTo(s.imported("holdfast", snapshotIn(dir)))
-		s.exits(0, "", "migrate", "finish", dir)
+		s.exits(0, "", "migrate", "finish", dir, unchanged)
 		s.exits(0, "OK", "put", "app/late", "v", "--user=late:changed")
 	})
 }
@@ -174,7 +175,7 @@ func TestFinishRefusesOtherData(t *testing.T) {
 		lacksWrite := s.imported("first", snapshotIn(dir))
 		s.exits(0, "", "migrate", "confirm", dir)
 		s.exits(0, "", "migrate", "abort", dir)
-		s.exits(1, "was aborted", "migrate", "finish", dir)
+		s.exits(1, "was aborted", "migrate", "finish", dir, unchanged)
 		s.expectWritable()
 
 		s.exits(0, "", "migrate", "prepare", dir)
@@ -182,19 +183,19 @@ func TestFinishRefusesOtherData(t *testing.T) {
 		must(s.client("root").UserChangePassword(patient(t), "app", "changed"))(t)
 		s.exits(0, "the snapshot is replaced", "migrate", "prepare", dir)
 		s.exits(0, "", "migrate", "confirm", dir)
-		s.exits(1, "still lead to the old cluster", "migrate", "finish", dir)
+		s.exits(1, "still lead to the old cluster", "migrate", "finish", dir, unchanged)
 
 		s.switchTo(lacksWrite)
-		s.exits(65, "the revision is 2 instead of 3", "migrate", "finish", dir)
+		s.exits(65, "the revision is 2 instead of 3", "migrate", "finish", dir, unchanged)
 		s.exits(1, "abort needs the old cluster", "migrate", "abort", dir)
 		s.expectFenced()
 		s.switchTo(lacksPassword)
-		s.exits(65, "change of a password", "migrate", "finish", dir)
+		s.exits(65, "change of a password", "migrate", "finish", dir, unchanged)
 		s.expectFenced()
 
 		check(t, os.Rename(filepath.Join(s.Members[0].Dir, etcd.name), filepath.Join(s.Members[0].Dir, "aside")))
 		s.run(installation{holdfast, etcd.name}) // without data, and with etcd's cluster ID
-		s.exits(65, "started without the snapshot", "migrate", "finish", dir)
+		s.exits(65, "started without the snapshot", "migrate", "finish", dir, unchanged)
 		s.exits(1, "abort needs the old cluster", "migrate", "abort", dir)
 
 		s.run(installation{etcd.server, "aside"})
@@ -212,25 +213,27 @@ func TestNoAbortOnceWritesAreAccepted(t *testing.T) {
 		s.exits(0, "", "migrate", "confirm", dir)
 		ours := s.imported("holdfast", snapshotIn(dir))
 		s.switchTo(ours)
-		s.exits(1, "the confirmation is", "migrate", "finish", dir, "--confirmed-within=1ns")
+		s.exits(1, "the confirmation is", "migrate", "finish", dir, unchanged, "--confirmed-within=1ns")
 		s.setAlarm(pb.AlarmRequest_ACTIVATE, pb.AlarmType_CORRUPT)
-		s.exits(65, "didn't raise", "migrate", "finish", dir)
+		s.exits(65, "didn't raise", "migrate", "finish", dir, unchanged)
 		s.setAlarm(pb.AlarmRequest_DEACTIVATE, pb.AlarmType_CORRUPT)
 
 		setPhase(t, dir, "confirmed", "finishing") // before the alarm is disarmed
 		s.exits(1, "finish was interrupted", "migrate", "abort", dir)
 		s.expectFenced()
-		s.exits(0, "has finished", "migrate", "finish", dir)
+		s.exits(0, "has finished", "migrate", "finish", dir, unchanged)
 		s.expectWritable()
 		setPhase(t, dir, "finished", "finishing") // after the alarm is disarmed
 		var report struct {
 			Phase string
 			Next  []string
 		}
-		check(t, json.Unmarshal(must(s.command("migrate", "finish", dir, "-o", "json").Output())(t), &report))
+		check(t, json.Unmarshal(must(s.command("migrate", "finish", dir, unchanged, "-o", "json").Output())(t), &report))
 		if report.Phase != "finished" || len(report.Next) == 0 {
 			t.Errorf("the report is %+v", report)
 		}
+		s.setAlarm(pb.AlarmRequest_ACTIVATE, pb.AlarmType_NOSPACE)
+		s.exits(1, "rejects writes because of the alarm NOSPACE", "migrate", "finish", dir)
 
 		s.run(etcd)
 		s.exits(1, "has finished", "migrate", "abort", dir, "--discard-new-cluster")
@@ -248,8 +251,8 @@ func TestAlarmDisarmedByHandFinishes(t *testing.T) {
 		s.expectWritable()
 		s.exits(0, "", "user", "add", "late:secret")
 		s.exits(1, "abort needs the old cluster", "migrate", "abort", dir)
-		s.exits(1, "add --accept-unfenced", "migrate", "finish", dir)
-		s.exits(0, "disarmed by hand", "migrate", "finish", dir, "--accept-unfenced")
+		s.exits(1, "add --accept-unfenced", "migrate", "finish", dir, unchanged)
+		s.exits(0, "disarmed by hand", "migrate", "finish", dir, unchanged, "--accept-unfenced")
 		s.exits(1, "has finished", "migrate", "abort", dir)
 	})
 }
@@ -273,10 +276,10 @@ func TestRehearsalIsNotTheNewCluster(t *testing.T) {
 	s.exits(0, "", "migrate", "confirm", dir)
 
 	s.run(lacksLease)
-	s.exits(1, "as in a rehearsal", "migrate", "finish", dir)
+	s.exits(1, "as in a rehearsal", "migrate", "finish", dir, unchanged)
 	s.exits(1, "abort needs the old cluster", "migrate", "abort", dir)
 	s.run(lacksUser)
-	s.exits(65, `user "late" is missing`, "migrate", "finish", dir, "--accept-unfenced")
+	s.exits(65, `user "late" is missing`, "migrate", "finish", dir, unchanged, "--accept-unfenced")
 	s.run(etcd)
 	s.exits(0, "was aborted", "migrate", "abort", dir, "--discard-new-cluster")
 	s.expectWritable()
@@ -319,11 +322,11 @@ func TestEveryMemberIsCompared(t *testing.T) {
 		s.switchTo(next)
 	}
 	runMixed(1, unfenced)
-	s.exits(65, "only some members have the fence", "migrate", "finish", dir)
-	s.exits(65, "only some members have the fence", "migrate", "finish", dir, "--accept-unfenced")
+	s.exits(65, "only some members have the fence", "migrate", "finish", dir, unchanged)
+	s.exits(65, "only some members have the fence", "migrate", "finish", dir, unchanged, "--accept-unfenced")
 	for odd := range s.Members {
 		runMixed(odd, lacksUser)
-		s.exits(65, `user "late" is`, "migrate", "finish", dir)
+		s.exits(65, `user "late" is`, "migrate", "finish", dir, unchanged)
 		s.expectFenced()
 	}
 	s.exits(0, "", "alarm", "disarm")
@@ -337,10 +340,10 @@ func TestAbortOfTheWayBack(t *testing.T) {
 	s.exits(0, "", "migrate", "prepare", there)
 	s.exits(0, "", "migrate", "confirm", there)
 	s.switchTo(s.imported("holdfast", snapshotIn(there)))
-	s.exits(0, "", "migrate", "finish", there)
+	s.exits(0, "", "migrate", "finish", there, unchanged)
 
 	s.exits(0, "etcdutl snapshot restore", "migrate", "prepare", back)
-	s.exits(1, "is not its fence", "migrate", "finish", there)
+	s.exits(1, "is not its fence", "migrate", "finish", there, unchanged)
 	s.exits(0, "", "alarm", "disarm")
 	s.expectWritable()
 	s.exits(0, "", "migrate", "prepare", later)
@@ -390,7 +393,7 @@ func TestLeaseExpiresAfterTheFence(t *testing.T) {
 		s.exits(0, "1 lease", "migrate", "confirm", dir)
 		s.run(s.imported("holdfast", snapshotIn(dir)))
 		overdue()
-		s.exits(0, "1 lease", "migrate", "finish", dir)
+		s.exits(0, "1 lease", "migrate", "finish", dir, unchanged)
 		client = s.client("root")
 		poll.Until(t, "the key's expiry", func() bool { return must(client.Get(patient(t), "app/leased"))(t).Count == 0 })
 	})
@@ -411,8 +414,8 @@ func TestFenceWithMissingMember(t *testing.T) {
 	s.run(ours)
 	check(t, s.Members[2].Stop(poll.Limit))
 	poll.Until(t, "a leader", func() bool { return s.command("get", "app/k").Run() == nil })
-	s.exits(69, "--allow-missing-members", "migrate", "finish", dir, "--wait=0s")
-	s.exits(0, "not checked", "migrate", "finish", dir, "--allow-missing-members")
+	s.exits(69, "--allow-missing-members", "migrate", "finish", dir, unchanged, "--wait=0s")
+	s.exits(0, "not checked", "migrate", "finish", dir, unchanged, "--allow-missing-members")
 	s.expectWritable()
 }
 
@@ -430,7 +433,7 @@ func TestFenceWithAdjustments(t *testing.T) {
 		s.exits(0, "the import will adjust", "migrate", "prepare", dir)
 		s.exits(0, "", "migrate", "confirm", dir)
 		s.switchTo(s.imported("holdfast", snapshotIn(dir)))
-		s.exits(0, "", "migrate", "finish", dir)
+		s.exits(0, "", "migrate", "finish", dir, unchanged)
 		s.exits(0, "new", "get", "k/recreated")
 	})
 }
@@ -472,4 +475,38 @@ func TestCheckRefusesUnfitMachine(t *testing.T) {
 	}
 	s.exits(0, "", "import", file, "--data-dir="+data)
 	s.exits(1, data, fit...)
+}
+
+// For revision 0 and for a compaction's revision, etcd returns the hash that the compaction has left.
+func TestHashOfCompactionMisleadsNoStep(t *testing.T) {
+	onEachVersion(t, func(t *testing.T, s *site, dir string) {
+		ctx, client := patient(t), s.client("root")
+		must(client.Compact(ctx, 0, clientv3.WithCompactPhysical()))(t)
+		s.expectWritable()
+		s.exits(0, "", "migrate", "prepare", dir)
+		s.exits(0, "", "migrate", "confirm", dir)
+		s.switchTo(s.imported("holdfast", snapshotIn(dir)))
+		s.exits(0, "", "migrate", "finish", dir, unchanged)
+	})
+	onEachVersion(t, func(t *testing.T, s *site, dir string) {
+		ctx, client := patient(t), s.client("root")
+		for batch := range 11 { // more than a page of the digest
+			var puts []clientv3.Op
+			for i := range 100 {
+				puts = append(puts, clientv3.OpPut(fmt.Sprint(batch, "/", i), ""))
+			}
+			must(client.Txn(ctx).Then(puts...).Commit())(t)
+		}
+		newest := must(client.Put(ctx, "0/0", "again"))(t).Header.Revision
+		must(client.Compact(ctx, newest, clientv3.WithCompactPhysical()))(t)
+		s.exits(0, "", "migrate", "prepare", dir)
+		if journal := must(os.ReadFile(filepath.Join(dir, "migration.json")))(t); !strings.Contains(string(journal), "page_ends") {
+			t.Errorf("the digest's requests have no bounds: %s", journal)
+		}
+		s.exits(0, "", "alarm", "disarm")
+		s.exits(0, "", "migrate", "prepare", dir)
+		s.exits(0, "", "alarm", "disarm")
+		s.expectWritable()
+		s.exits(0, "was aborted", "migrate", "abort", dir)
+	})
 }

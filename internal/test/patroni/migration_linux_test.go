@@ -53,16 +53,16 @@ func (m migration) finish(delay time.Duration) {
 	}
 	m.StartAllForTest(m.t)
 	m.t.Logf("%s the switch took %v", time.Now().Format(time.TimeOnly), time.Since(began).Round(100*time.Millisecond))
-	m.step("finish")
+	m.step("finish", "--users-unchanged")
 }
 
-func (m migration) step(name string) {
+func (m migration) step(name string, flags ...string) {
 	m.t.Helper()
 	args := []string{"migrate", name, m.dir, "--endpoints=" + strings.Join(m.Endpoints(), ","), "--dial-timeout=1m", "--command-timeout=1m"}
 	if m.auth {
 		args = append(args, "--user=root:"+password)
 	}
-	m.run(m.holdfast, args...)
+	m.run(m.holdfast, append(args, flags...)...)
 }
 
 // identity returns the flags that a member's new data directory and new process share.
