@@ -26,6 +26,21 @@ func TestCompactErrors(t *testing.T) {
 	}
 }
 
+func TestCurrentHashAfterCompactionAtZero(t *testing.T) {
+	x := newScript(t)
+	x.put("a", "1")
+	if err := x.s.Compact(0); err != nil {
+		t.Fatal(err)
+	}
+	for !x.s.CompactStep(100) {
+	}
+	x.put("b", "2")
+	want, _, _, _ := x.s.View().HashKV(3)
+	if got, _, at, err := x.s.View().HashKV(0); err != nil || got != want || at != 3 {
+		t.Errorf("hash %d of revision %d (%v), want %d of revision 3", got, at, err, want)
+	}
+}
+
 // A chunk that a merge wrote goes on to answer what a later compaction, at a
 // revision inside it, will free.
 func TestBytesAfterMerge(t *testing.T) {

@@ -141,7 +141,7 @@ func appendBytes(b []byte, field byte, x []byte) []byte {
 // [ErrCompacted] or [ErrFutureRevision].
 func (v *View) HashKV(rev int64) (hash uint32, compactRev, hashRev int64, err error) {
 	for _, h := range v.hashes {
-		if h.Revision == rev {
+		if h.Revision == rev && rev != 0 { // a compaction at 0 must not hide the current revision
 			return h.Hash, h.CompactRevision, h.Revision, nil
 		}
 	}

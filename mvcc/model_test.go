@@ -236,7 +236,7 @@ func checkHashKV(t *rapid.T, old oldView) {
 	want.hash, want.compactRev, want.ofRev, want.err = old.o.HashKV(rev)
 	for _, h := range old.remembered {
 		exact := answer{h.Hash, h.CompactRevision, h.Revision, nil}
-		if h.Revision == rev && (!old.compacting || got == exact) {
+		if h.Revision == rev && rev != 0 && (!old.compacting || got == exact) {
 			want = exact
 		}
 	}

@@ -32,7 +32,8 @@ func TestHashKVOverHTTP(t *testing.T) {
 		status              int
 		want                string
 	}{
-		{"present", settings.Hex(s.settings.Cluster), `{"revision":0}`, 200, `"hash_revision":4`},
+		{"present", settings.Hex(s.settings.Cluster), `{"revision":4}`, 200, `"hash_revision":4`},
+		{"no revision", "", `{"revision":0}`, 400, "the request names no revision"},
 		{"no cluster given", "", `{"revision":4}`, 200, `"compact_revision":3`},
 		{"future", "", `{"revision":5}`, 400, "etcdserver: mvcc: required revision is a future revision"},
 		{"compacted", "", `{"revision":2}`, 400, "etcdserver: mvcc: required revision has been compacted"},

@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -149,10 +150,11 @@ func (g *Generator) live() int64 {
 	return max(g.compacted, 1) + g.random.Int64N(g.revision-max(g.compacted, 1)+1)
 }
 
-// compactTo returns a revision to compact at, mostly one that leaves some history.
+// compactTo returns a revision to compact at, mostly one that leaves some history. It avoids 0, after which etcd's
+// HashKV of the current revision never changes.
 func (g *Generator) compactTo() int64 {
 	if g.oneIn(3) {
-		return g.anyRevision()
+		return cmp.Or(g.anyRevision(), -1)
 	}
 	return min(g.live(), g.revision)
 }

@@ -65,10 +65,10 @@ func grantAndRevoke(ttl int64) []Step {
 func scripts() []Step {
 	all := []byte{0}
 	s := []Step{
-		// The first compaction at revision 0 succeeds. From then on HashKV of 0, which means the present, returns its
-		// hash.
-		compact(-1), compact(0), hash(0), hash(1), compact(0), compact(-1),
-		put("a", "1"), put("a", "2"), put("b", "1"), hash(0), compact(2), hash(2), hash(1), hash(3), compact(9),
+		// The first compaction at revision 0 succeeds. From then on etcd's HashKV of 0, which means the present, returns
+		// that compaction's hash (docs/reference/differences.md), so the later steps name their revision.
+		hash(0), compact(-1), compact(0), hash(1), compact(0), compact(-1),
+		put("a", "1"), put("a", "2"), put("b", "1"), hash(4), compact(2), hash(2), hash(1), hash(3), compact(9),
 		// Each level of nesting costs one of the 16 operations.
 		nested(1), nested(8), nested(9), nested(16), nested(17), txnOf(16, 1), txnOf(17, 1),
 		// A stream without a watcher sends no progress. Cancelling an unknown id is ignored. Ids chosen by the client

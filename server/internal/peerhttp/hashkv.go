@@ -67,6 +67,12 @@ func (s *handler) serveHashKV(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "error unmarshalling request", http.StatusBadRequest)
 		return
 	}
+	// Only hashes of the same revision can be compared. Release 0.10 asks for revision 0 after a compaction at 0, and
+	// would raise a CORRUPT alarm if it received the current hash.
+	if request.Revision == 0 {
+		http.Error(w, "the request names no revision", http.StatusBadRequest)
+		return
+	}
 	// Hashing a large store takes longer than the server's write timeout.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.set.RequestTimeout()))
 	s.hashing.Lock()
