@@ -100,6 +100,8 @@ type Config struct {
 	// PriorityRevoke doubles the ApplyGapMax limit for lease revocations, so that an overloaded member still accepts
 	// them while it rejects other requests.
 	PriorityRevoke bool
+	// StrictReconfig makes a leader refuse a removal or a promotion unless a quorum of the resulting voters responds.
+	StrictReconfig bool
 	// ApplyBytesMax bounds the bytes of entries that have been sent to the apply actor but not yet applied.
 	ApplyBytesMax int
 
@@ -540,6 +542,7 @@ type Request struct {
 	// checkedAt records that a ChangeMember request was found not to be a duplicate (see duplicate_change.go). It is
 	// 1 + the log index of the configuration that was active at that check, or 0 before the first check.
 	checkedAt raft.Index
+	polledAt  uint64 // 1 + the tick of the first Core.checkNextQuorum for this request, or 0
 }
 
 // resent reports whether a request of this member's clients is a copy that is being resent. The apply actor holds the

@@ -53,8 +53,10 @@ var (
 	ErrLearnerNotReady = errors.New("replica: learner is not in sync with the leader")
 	ErrTooManyLearners = errors.New("replica: too many learners")
 	ErrBadMemberChange = errors.New("replica: malformed membership change")
-	ErrMemberRuns      = errors.New("replica: the member is running")
-	errRepeatedChange  = errors.New("replica: membership change is already in progress")
+	// ErrMemberRuns refuses the readmission of a running member, and the removal of a voter that the quorum needs.
+	ErrMemberRuns     = errors.New("replica: the member is running")
+	errVotersAwaited  = errors.New("replica: membership change waits for responses of the voters")
+	errRepeatedChange = errors.New("replica: membership change is already in progress")
 )
 
 // MemberURLsBytesMax bounds the length of a member's comma-separated peer URLs, which the member sends

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -153,6 +154,85 @@ func TestMemberChangesWaitForEachOther(t *testing.T) {
 		if *r == nil || (*r).Err != nil {
 			t.Errorf("change %d: %+v", i, *r)
 		}
+	}
+}
+
+func strictReconfig(cfg *Config) { cfg.StrictReconfig = true }
+
+func removeMember(m *member) *Request { return changeMember(MemberChange{Op: RemoveMember, ID: m.id}) }
+
+// followers returns the members that don't lead.
+func (c *cluster) followers() []*member {
+	leader := c.leader()
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(m *member) bool { return m == leader })
+}
+
+// Four voters can spare one running voter while another is down, but not two, however recently that voter has stopped.
+func TestConcurrentRemovalsKeepQuorum(t *testing.T) {
+	for _, downTicks := range []int{0, 300} {
+		c := newCluster(t, 4, strictReconfig)
+		l, f := c.leader(), c.followers()
+		c.cutOff(f[2])
+		c.tick(downTicks)
+		first, second := l.begin(removeMember(f[0])), f[1].begin(removeMember(f[1]))
+		if r := c.await(first); r.Err != nil {
+			t.Errorf("down for %d ticks: the first removal: %v", downTicks, r.Err)
+		}
+		if r := c.await(second); r.Err != ErrMemberRuns {
+			t.Errorf("down for %d ticks: the second removal: %v", downTicks, r.Err)
+		}
+		l.mustPut("a", "1")
+		if r := f[1].ask(removeMember(f[2])); r.Err != nil {
+			t.Errorf("down for %d ticks: the removal of the stopped voter: %v", downTicks, r.Err)
+		}
+	}
+}
+
+// A joining member can't replace the vote of a removed member, because the removal would block its promotion.
+func TestRemovalBesideJoiningMember(t *testing.T) {
+	c := newCluster(t, 3, strictReconfig)
+	l, f, joiner := c.leader(), c.followers(), c.join()
+	if r := l.ask(changeMember(MemberChange{Op: AddMember, ID: joiner.id, URLs: []string{"http://new"}})); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+	c.deliver = func(_, to raft.NodeID, frame transport.Frame) int {
+		m, _ := transport.DecodeMessage(frame.Payload)
+		if to == f[1].id || to == joiner.id && m.Type == raft.AppendEntries {
+			return 0
+		}
+		return 1
+	}
+	joiner.startEmpty()
+	for _, voter := range []*member{l, f[0]} {
+		if r := l.ask(removeMember(voter)); r.Err != ErrMemberRuns {
+			t.Errorf("removing %d: %v", voter.id, r.Err)
+		}
+	}
+	if r := l.ask(removeMember(joiner)); r.Err != nil {
+		t.Errorf("removing the joining member: %v", r.Err)
+	}
+}
+
+func TestPromotionOfStoppedLearnerKeepsQuorum(t *testing.T) {
+	c := newCluster(t, 1, strictReconfig)
+	l, learner := c.leader(), c.join()
+	if r := l.ask(changeMember(MemberChange{Op: AddMember, ID: learner.id, URLs: []string{"http://new"}, Learner: true, LearnersMax: 1})); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+	learner.startEmpty()
+	c.tick(30)
+	if r := l.ask(removeMember(l)); !errors.Is(r.Err, raft.ErrBadConfiguration) {
+		t.Errorf("removing the last voter: %v", r.Err)
+	}
+	c.cutOff(learner)
+	promote := MemberChange{Op: PromoteMember, ID: learner.id}
+	if r := l.ask(changeMember(promote)); r.Err != ErrLearnerNotReady {
+		t.Fatalf("promoting the stopped learner: %v", r.Err)
+	}
+	c.deliver = nil
+	c.tick(30)
+	if r := l.ask(changeMember(promote)); r.Err != nil {
+		t.Errorf("promoting the running learner: %v", r.Err)
 	}
 }
 

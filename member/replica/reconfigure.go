@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -105,6 +106,9 @@ func (c *Core) tryConfig(r *Request) error {
 		} else {
 			change, err = m.toConfigChange(&config)
 		}
+		if err == nil && c.cfg.StrictReconfig {
+			err = c.checkNextQuorum(r, &m)
+		}
 		if err != nil {
 			return err
 		}
@@ -120,10 +124,56 @@ func (c *Core) tryConfig(r *Request) error {
 	return err
 }
 
-// temporary reports whether Raft refused a change for a transient reason: another change is in
-// progress, the leader is new, or leadership is being transferred.
+// checkNextQuorum permits a removal or a promotion once a quorum of the resulting voters has responded since the first
+// check. An older response could come from a voter that has just stopped. The change is refused if too many of those
+// voters have been silent for an election timeout.
+//
+// An addition needs no check: the new member votes only after promoteJoined has seen it respond.
+func (c *Core) checkNextQuorum(r *Request, m *MemberChange) error {
+	status := c.node.Status()
+	changed, _ := status.Config.Config.Find(m.ID)
+	if m.Op != PromoteMember && (m.Op != RemoveMember || !changed.Voter) {
+		return nil
+	}
+	r.polledAt = cmp.Or(r.polledAt, c.now+1)
+	voters, active, responded := 0, 0, 0
+	for _, row := range status.Config.Config.Members {
+		if row.ID == m.ID {
+			row.Voter = m.Op == PromoteMember
+		}
+		if !row.Voter {
+			continue
+		}
+		voters++
+		if c.isActive(&status, row.ID) {
+			active++
+		}
+		if row.ID == status.ID || respondedWithin(&status, row.ID, c.now+1-r.polledAt) {
+			responded++
+		}
+	}
+	switch {
+	case responded > voters/2 || voters == 0: // Raft refuses to remove the last voter
+		return nil
+	case active > voters/2:
+		return errVotersAwaited
+	case m.Op == PromoteMember:
+		return ErrLearnerNotReady
+	}
+	return ErrMemberRuns
+}
+
+func respondedWithin(status *raft.Status, id raft.NodeID, ticks uint64) bool {
+	return slices.ContainsFunc(status.Progress, func(p raft.Progress) bool {
+		return p.ID == id && p.RecentActive && uint64(p.SilentTicks) < ticks
+	})
+}
+
+// temporary reports whether a change was refused for a transient reason: another change is in progress, the leader is
+// new, leadership is being transferred, or voters have yet to respond.
 func temporary(err error) bool {
-	return errors.Is(err, raft.ErrConfigPending) || errors.Is(err, raft.ErrNotReady) || errors.Is(err, raft.ErrTransferring)
+	return errors.Is(err, raft.ErrConfigPending) || errors.Is(err, raft.ErrNotReady) || errors.Is(err, raft.ErrTransferring) ||
+		errors.Is(err, errVotersAwaited)
 }
 
 // memberErrors lists the MemberChange errors that a leader can send to a follower. The error at
@@ -131,7 +181,7 @@ func temporary(err error) bool {
 var memberErrors = [...]error{
 	ErrMemberExists, ErrMemberNotFound, ErrPeerURLExists, ErrNotLearner, ErrLearnerNotReady, ErrTooManyLearners,
 	ErrBadMemberChange, // also sent for any error that isn't listed
-	ErrMemberRuns,      // only in reply to ReadmitMember
+	ErrMemberRuns,
 }
 
 func memberReplyCode(err error) replyCode {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/url"
 	"slices"
@@ -9,6 +10,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
@@ -85,6 +88,9 @@ func (s *Service) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest)
 	return &pb.MemberPromoteResponse{Header: s.header(0), Members: members}, nil
 }
 
+var errLastVoter = status.Error(codes.FailedPrecondition,
+	"etcdserver: the last voter can't be removed: first add or promote another voter, or stop the member to decommission the cluster")
+
 func (s *Service) changeMembers(ctx context.Context, m replica.MemberChange) ([]*pb.Member, error) {
 	if m.ID == 0 {
 		return nil, rpctypes.ErrGRPCMemberNotFound
@@ -92,15 +98,13 @@ func (s *Service) changeMembers(ctx context.Context, m replica.MemberChange) ([]
 	if _, err := s.confirmAdmin(ctx); err != nil {
 		return nil, ToGRPC(err)
 	}
-	if m.Op == replica.RemoveMember {
-		// Check again: the wait for a quorum may have ended because the member to be removed has returned.
-		if err := s.checkMemberRemove(ctx, uint64(m.ID)); err != nil {
-			return nil, ToGRPC(err)
-		}
-	}
 	res, err := s.backend.ChangeMember(ctx, m)
 	if err == nil {
 		err = res.Err
+	}
+	// A removal has no other way to be invalid. A follower receives Raft's refusal as ErrBadMemberChange.
+	if m.Op == replica.RemoveMember && (errors.Is(err, raft.ErrBadConfiguration) || errors.Is(err, replica.ErrBadMemberChange)) {
+		return nil, errLastVoter
 	}
 	if err != nil {
 		return nil, ToGRPC(err)

@@ -80,6 +80,7 @@ var grpcErrors = map[error]error{
 	replica.ErrNotLearner:      rpctypes.ErrGRPCMemberNotLearner,
 	replica.ErrLearnerNotReady: rpctypes.ErrGRPCLearnerNotReady,
 	replica.ErrTooManyLearners: rpctypes.ErrGRPCTooManyLearners,
+	replica.ErrMemberRuns:      rpctypes.ErrGRPCUnhealthy,
 	replica.ErrBadMemberChange: rpctypes.ErrGRPCMemberBadURLs,
 
 	raft.ErrNotLeader:     rpctypes.ErrGRPCNotLeader,

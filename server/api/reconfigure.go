@@ -9,17 +9,15 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
-	"github.com/holdfast-db/holdfast/raft"
 )
 
 // healthInterval is for how long a member must have been connected to count as
 // healthy when others are added or removed (etcd's HealthInterval).
 const healthInterval = 5 * time.Second
 
-// roster is the voters as --strict-reconfig-check sees them. The rules are
-// etcd's, though adding a voter can't cost Holdfast its quorum (see
-// replica.AddMember): scripts rely on the refusals, and the refused changes are
-// still unwise.
+// roster is the voters as the member that receives a change sees them. Its rules are etcd's, because scripts rely on
+// the refusals. The list can be outdated when the change is proposed, so the protection of the quorum rests on the
+// leader's check (replica.Config.StrictReconfig).
 type roster struct {
 	voters    []state.Member
 	self      uint64
@@ -107,16 +105,6 @@ func (s *Service) checkMemberRemove(ctx context.Context, id uint64) error {
 		return nil
 	}
 	if !r.canSpareVoter() {
-		return replica.ErrUnhealthy
-	}
-	// A joining member can't replace the removed vote, because its promotion would wait for the removal to commit.
-	config := s.backend.Status().Raft.Config.Config
-	joining := func(id uint64) bool {
-		m, _ := config.Find(raft.NodeID(id))
-		return m.Joining
-	}
-	r.voters = slices.DeleteFunc(r.voters, func(m state.Member) bool { return joining(m.ID) })
-	if !joining(id) && !r.canSpareVoter() {
 		return replica.ErrUnhealthy
 	}
 	return nil

@@ -125,13 +125,20 @@ func change(cmd *cobra.Command, f *conn.ClientFlags, do func(context.Context, *c
 func startFirst(list *clientv3.MemberListResponse) string {
 	var missing []string
 	if list != nil {
+		voters := 0
 		for _, m := range list.Members {
+			if !m.IsLearner {
+				voters++
+			}
 			if m.Name == "" {
 				missing = append(missing, fmt.Sprintf("%x at %s", m.ID, strings.Join(m.PeerURLs, ",")))
 			}
 		}
 		if len(list.Members) == 1 {
 			return "this is the only member; to decommission the cluster, stop the member and delete its data"
+		}
+		if voters == 1 && missing == nil {
+			return "this is the last voter; first promote a learner with holdfast member promote"
 		}
 	}
 	if missing == nil {

@@ -44,6 +44,7 @@ func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	if set.Gates["LeaseCheckpoint"] {
 		c.CheckpointTicks = ticksIn(set.CheckpointInterval())
 	}
+	c.StrictReconfig = set.StrictReconfigCheck
 	c.PriorityRevoke, c.HashAllRecords = set.Gates["PriorityRequest"], set.Gates["CompactHashCheck"]
 	c.AuthChanged, c.TokenAssigned = m.authChanged, m.auth.tokens.Assigned
 	c.AuthAudit, c.LeaseAudit = m.audit.authChanged, m.audit.leaseEnded
