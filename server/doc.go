@@ -32,7 +32,7 @@
 //	token           the tokens of logins
 //	budget          response memory, with a share for each client connection
 //	password        password hashes, a few at a time
-//	waitlimit       how long a lease renewal or a login may wait
+//	waitlimit       how long a lease renewal, a login or a query may wait
 //	detour          writes that a member with a hung disk passes to the leader
 //	origin          which web pages may send requests
 //	tlsconf         TLS configurations for listening and dialing

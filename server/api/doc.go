@@ -68,7 +68,7 @@
 //   - Keys: kv.go, fast_path.go (the fast path), range_stream.go, txn_predict.go; validation in check.go and
 //     intervals.go.
 //   - Watches: watch.go, watch_auth.go, watch_message.go.
-//   - Leases: lease.go; keep-alive streams in keepalive.go, keepalive_auth.go and renewal_queue.go.
+//   - Leases: lease.go; keep-alive streams in keepalive.go, keepalive_auth.go, stranded.go and renewal_queue.go.
 //   - Locks and elections: lock.go and election.go, on top of queue.go, queue_contender.go, queue_order.go,
 //     queue_reader.go and queue_withdraw.go.
 //   - Members: cluster.go, reconfigure.go.

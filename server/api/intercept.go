@@ -17,7 +17,29 @@ func (g *Guard) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 	if info.FullMethod == pb.Auth_Authenticate_FullMethodName && logsInPerStream(ctx) {
 		return g.waits.Login(ctx, func(ctx context.Context) (any, error) { return g.unary(ctx, req, info, handler) })
 	}
+	if retriesWithoutDeadline(ctx, info.FullMethod) && !g.backend.Head().HasLeader {
+		return g.waits.Query(ctx, func() (any, error) {
+			// After a long time without a leader, the refusal comes at once, so that the client tries its other endpoints.
+			if err := g.awaitLeader(ctx); err != nil {
+				return nil, err
+			}
+			return g.unary(ctx, req, info, handler)
+		})
+	}
 	return g.unary(ctx, req, info, handler)
+}
+
+// retriesWithoutDeadline reports whether the caller is the Go client, has no deadline, and sends a query for which
+// etcdctl ignores --command-timeout. Gets and grants aren't limited, because that client's locks rely on their retries.
+func retriesWithoutDeadline(ctx context.Context, method string) bool {
+	switch method {
+	case pb.Lease_LeaseLeases_FullMethodName, pb.Lease_LeaseTimeToLive_FullMethodName,
+		pb.Auth_UserGet_FullMethodName, pb.Auth_UserList_FullMethodName,
+		pb.Auth_RoleGet_FullMethodName, pb.Auth_RoleList_FullMethodName:
+		_, limited := ctx.Deadline()
+		return !limited && logsInPerStream(ctx)
+	}
+	return false
 }
 
 func (g *Guard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
@@ -39,6 +61,7 @@ func (g *Guard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 		return nil, err
 	}
 	resp, err := handler(ctx, req)
+	g.noteRefusal(ctx, info.FullMethod, err)
 	if err == nil {
 		err = g.authorizer.requireChecked(ctx)
 	}
@@ -77,7 +100,9 @@ func (g *Guard) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInf
 	if ctx != ss.Context() {
 		ss = &guardedStream{ServerStream: ss, ctx: ctx, authorizer: g.authorizer}
 	}
-	return handler(srv, ss)
+	err = handler(srv, ss)
+	g.noteRefusal(ctx, info.FullMethod, err)
+	return err
 }
 
 // learnerStreams reports whether a learner serves a stream. It serves watches

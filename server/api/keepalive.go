@@ -95,7 +95,7 @@ func (s *Service) beginRenewal(ctx context.Context, q *renewalQueue, r *renewal)
 		s.renewalsAhead.Add(-1)
 		q.end(r, ttl, err, direct)
 	}
-	if !s.backend.Auth().Enabled() {
+	if !s.backend.Auth().Enabled() && !s.missesChanges(ctx) {
 		markChecked(ctx)
 		if s.backend.Renew(r.response.ID, func(ttl int64, err error) { end(ttl, err, true) }) {
 			return
@@ -159,6 +159,9 @@ func (s *Service) answerRenewal(ctx context.Context, conn KeepAliveConn, r *rene
 
 // keepAlive renews a lease and returns its TTL, -1 if there is no such lease.
 func (s *Service) keepAlive(ctx context.Context, user *renewingUser, lease int64) (ttl int64, err error) {
+	if s.missesChanges(ctx) {
+		return 0, errDiskStalled
+	}
 	if err := s.authorizeKeepAlive(ctx, user, lease); err != nil {
 		return 0, err
 	}

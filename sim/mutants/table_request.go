@@ -68,7 +68,7 @@ var requestMutants = []mutant{
 		{"server/api/fast_path.go", "s.overQuota(head.Bytes+cost)", "false"},
 	}},
 	{id: "104a", name: "a direct keep-alive is not checked for permission", tests: "./server/api", run: "TestDirectRequestsNeedPermission", edits: []edit{
-		{"server/api/keepalive.go", "if !s.backend.Auth().Enabled() {", "if true {"},
+		{"server/api/keepalive.go", "if !s.backend.Auth().Enabled() && ", "if "},
 	}},
 	{id: "104b", name: "a failed direct keep-alive is reported as an expired lease", tests: "./server/api", run: "TestDirectRenewals", edits: []edit{
 		{"server/api/renewal_queue.go", " && q.renewals[n].err == nil", ""},

@@ -14,6 +14,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -59,6 +60,7 @@ func TestHungDisk(t *testing.T) {
 		m.expectStatus(t, "behind")
 		other := connect(t, leaderOf(t, m.cluster).ClientURL)
 		waiter := m.queueForLock(t, other)
+		m.queueWithMutex(t)
 		for range 40 { // past the memory bound
 			must(other.Put(patient(t), "large", strings.Repeat("x", 1<<20)))(t)
 		}
@@ -161,6 +163,14 @@ func (m *hungMember) queueForLock(t *testing.T, other *clientv3.Client) <-chan e
 	return result
 }
 
+// queueWithMutex adds a waiter of the Go client's own mutex, which keeps its place for as long as its lease is renewed.
+func (m *hungMember) queueWithMutex(t *testing.T) {
+	session := must(concurrency.NewSession(connect(t, m.ClientURL), concurrency.WithTTL(5)))(t)
+	t.Cleanup(session.Orphan)
+	go concurrency.NewMutex(session, "lock").Lock(t.Context())
+	awaitLockKeys(t, m.client, 3)
+}
+
 func awaitLockKeys(t *testing.T, c *clientv3.Client, want int64) {
 	poll.Until(t, fmt.Sprint(want, " keys in the lock's queue"), func() bool {
 		return must(c.Get(patient(t), "lock/", clientv3.WithPrefix(), clientv3.WithCountOnly()))(t).Count == want
@@ -222,8 +232,10 @@ func (m *hungMember) expectRejections(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "had no effect") {
 		t.Errorf("grant: %v, want a rejection without effect", err)
 	}
-	if _, err := m.client.KeepAliveOnce(patient(t), m.lease); err != nil {
-		t.Errorf("renewal: %v, although the leader needs nothing from this member's disk", err)
+	writer := connect(t, m.ClientURL)
+	must(writer.Put(patient(t), "writer", "v"))(t)
+	if _, err := writer.KeepAliveOnce(patient(t), m.lease); err != nil {
+		t.Errorf("renewal: %v, although this client has missed no change", err)
 	}
 	must(m.client.Get(patient(t), "k", clientv3.WithSerializable()))(t)
 	must(m.client.Status(patient(t), m.ClientURL))(t)

@@ -64,20 +64,20 @@ var differences = []difference{{
 	"the stream ends without an error",
 	"waits, as an established `Observe` does on both servers; silence never proves that a leader remains",
 }, {
-	`cut-off-leader`, `Lease.(LeaseKeepAlive once.*|LeaseTimeToLive)`, timedOut + `|` + noLeader + `|blocks`, `succeeds early`,
+	`cut-off-leader`, `Lease.(LeaseKeepAlive once.*|LeaseTimeToLive)`, timedOut + `|` + noLeader, `succeeds early`,
 	"a renewal or `TimeToLive` at a leader that has just been cut off",
 	"succeeds, although the next leader doesn't know of it",
-	"needs a quorum: the renewal fails, and the client repeats `TimeToLive`",
+	"fails, because it needs a quorum",
 }, {
 	noQuorum, `KV.Txn compare-only`, timedOut, `succeeds early`,
 	"a transaction that only compares, without a quorum",
 	"succeeds, with a result that may be stale",
 	"`request timed out`",
 }, {
-	noQuorum, `Lease.LeaseLeases`, `blocks`, `succeeds early`,
-	"the list of leases without a quorum",
-	"succeeds, with a result that may be stale",
-	"blocks, because the client repeats it",
+	noQuorum, `Lease.(LeaseLeases|LeaseTimeToLive)|Auth.(User|Role)(Get|List)`, `Unavailable "no leader" (after a timeout|late)`, `blocks|succeeds early`,
+	"queries about leases, users and roles without a quorum",
+	"block; the list of leases succeeds, but may be stale",
+	"`no leader`",
 }, {
 	`cut-off-leader`, `Cluster.MemberPromote`, timedOut, `FailedPrecondition "can only promote a learner member which is in sync with leader" early`,
 	"the promotion of a lagging learner, at a leader that has just been cut off",

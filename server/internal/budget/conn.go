@@ -31,6 +31,8 @@ type Conn struct {
 	Proven atomic.Pointer[auth.User]
 	// Login is the last valid token that the connection has presented, or nil. It only names the user in diagnostics.
 	Login atomic.Pointer[Login]
+	// Stranding is the channel of the last stranding in which the member refused the connection a read or a wait.
+	Stranding atomic.Value
 	// Remote is the client's address, or nil. It is set before the first request.
 	Remote   net.Addr
 	Accounts activity.Conn

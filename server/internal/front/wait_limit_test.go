@@ -38,6 +38,7 @@ type troubledMember struct {
 	api.Backend
 	state      *state.State
 	leaderless bool
+	stopped    chan struct{}
 
 	mu               sync.Mutex // for a test that changes the phases while the client runs
 	began            time.Time
@@ -47,7 +48,7 @@ type troubledMember struct {
 func (m *troubledMember) Limits() api.Limits                                            { return api.Limits{ElectionMS: 1000} }
 func (m *troubledMember) Head() api.Head                                                { return api.Head{HasLeader: !m.leaderless} }
 func (m *troubledMember) Auth() *auth.View                                              { return m.state.Auth() }
-func (m *troubledMember) Stopped() <-chan struct{}                                      { return nil }
+func (m *troubledMember) Stopped() <-chan struct{}                                      { return m.stopped }
 func (m *troubledMember) Draining() <-chan struct{}                                     { return nil }
 func (m *troubledMember) Stranded() <-chan struct{}                                     { return nil }
 func (m *troubledMember) LeaderLost() <-chan struct{}                                   { return nil }
@@ -63,6 +64,10 @@ func (m *troubledMember) KeepAlive(ctx context.Context, lease int64) (int64, err
 		return 60, nil
 	}
 	return 60, m.pass(ctx, &m.renewals)
+}
+
+func (m *troubledMember) TimeToLive(ctx context.Context, _ int64) (ttl, granted int64, err error) {
+	return 60, 60, m.pass(ctx, &m.logins)
 }
 
 func (m *troubledMember) pass(ctx context.Context, of *[]phase) error {
@@ -95,7 +100,10 @@ func connectTo(t *testing.T, members ...*troubledMember) *clientv3.Client {
 	listeners, endpoints := map[string]*bufconn.Listener{}, []string(nil)
 	for i, m := range members {
 		m.state = state.New(state.Options{})
+		m.stopped = make(chan struct{})
+		t.Cleanup(func() { close(m.stopped) })
 		guard := api.NewGuard(m)
+		go guard.Run()
 		s := grpc.NewServer(grpc.ForceServerCodecV2(api.NewCodec()),
 			grpc.UnaryInterceptor(retryableUnary(guard.Unary)), grpc.StreamInterceptor(retryableStream(guard.Stream)))
 		api.Register(s, api.NewService(m))
@@ -239,6 +247,60 @@ func TestLaterRenewalEndsInTime(t *testing.T) {
 		began := <-time.After(time.Minute)
 		if err := renew(1); rpctypes.Error(err) != rpctypes.ErrNoLeader || time.Since(began) != 7*time.Second {
 			t.Errorf("%v after %v, want %v after 7s", err, time.Since(began), rpctypes.ErrNoLeader)
+		}
+	})
+}
+
+// etcdctl sends these queries without a deadline.
+func TestQueriesEndInTime(t *testing.T) {
+	errOf := func(_ any, err error) error { return err }
+	for name, query := range map[string]func(context.Context, *clientv3.Client) error{
+		"lease list":       func(ctx context.Context, c *clientv3.Client) error { return errOf(c.Leases(ctx)) },
+		"lease timetolive": func(ctx context.Context, c *clientv3.Client) error { return errOf(c.TimeToLive(ctx, 1)) },
+		"user get":         func(ctx context.Context, c *clientv3.Client) error { return errOf(c.UserGet(ctx, "u")) },
+		"user list":        func(ctx context.Context, c *clientv3.Client) error { return errOf(c.UserList(ctx)) },
+		"role get":         func(ctx context.Context, c *clientv3.Client) error { return errOf(c.RoleGet(ctx, "r")) },
+		"role list":        func(ctx context.Context, c *clientv3.Client) error { return errOf(c.RoleList(ctx)) },
+	} {
+		for endpoints := 1; endpoints <= 2; endpoints++ {
+			synctest.Test(t, func(t *testing.T) {
+				var members []*troubledMember
+				for range endpoints {
+					members = append(members, &troubledMember{leaderless: true, logins: []phase{{always, replica.ErrTimeout}}})
+				}
+				err := query(t.Context(), connectTo(t, members...))
+				if took := time.Since(members[0].began); err != rpctypes.ErrNoLeader || took < 7*time.Second || took > 8*time.Second {
+					t.Errorf("%s with %d endpoints: %v after %v, want %v after 7s", name, endpoints, err, took, rpctypes.ErrNoLeader)
+				}
+			})
+		}
+	}
+}
+
+func TestQueryUsesNextEndpoint(t *testing.T) {
+	for pause, m := range map[time.Duration]*troubledMember{
+		2 * time.Second: {leaderless: true, logins: []phase{{always, nil}}},
+		time.Second / 2: {logins: []phase{{always, errUnforeseen}}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			client := connectTo(t, m, &troubledMember{})
+			for range 30 {
+				<-time.After(pause)
+				if _, err := client.Leases(t.Context()); err != nil {
+					t.Fatalf("with pauses of %v: %v", pause, err)
+				}
+			}
+		})
+	}
+}
+
+func TestQueryWithDeadlineOutlastsOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := connectTo(t, &troubledMember{leaderless: true, logins: []phase{{10 * time.Second, nil}, {11 * time.Second, replica.ErrTimeout}}})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := client.Leases(ctx); err != nil {
+			t.Error(err)
 		}
 	})
 }

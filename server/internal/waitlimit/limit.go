@@ -1,7 +1,8 @@
 // Package waitlimit limits how long a client waits for a lease renewal, and the Go client for the login that precedes
 // each of its streams. A holder must learn that its renewal fails before its lease ends, but KeepAliveOnce of client/v3
 // repeats the login and the renewal without a limit after every transient error. The member therefore adds up the
-// attempts, whatever delays or refuses them, and returns a final error after the request timeout.
+// attempts, whatever delays or refuses them, and returns a final error after the request timeout. It does the same
+// for the queries that etcdctl repeats without a deadline.
 //
 // The time counts for each connection, not for the member. A client that meets an old condition for the first time
 // still gets a transient error, and can use its next endpoint.
@@ -45,6 +46,7 @@ const (
 	afterRefusal waitKind = iota // of any attempt; continued by a login, or by a stream that has no request yet
 	afterRenewal                 // that was refused; continued by a renewal of the same lease
 	afterLogin                   // that succeeded late; continued by any renewal
+	afterQuery                   // that was refused; continued by any query
 )
 
 // Limit holds the waits whose clients are between two attempts.
@@ -102,14 +104,15 @@ func (l *Limit) forget(keys ...waitKey) {
 	}
 }
 
-// attempt is one login, or the unanswered renewals of one stream. Its methods are not safe for concurrent use.
+// attempt is one login or query, or the unanswered renewals of one stream. Its methods are not safe for concurrent use.
 type attempt struct {
 	limit  *Limit
 	conn   budget.ConnID
 	parent context.Context
 	ctx    context.Context // ends at the deadline, with the cause errWaitedTooLong
 	cancel context.CancelCauseFunc
-	timer  *time.Timer // nil until start
+	timer  *time.Timer   // nil until start
+	pause  time.Duration // before each refusal but the first
 
 	began   time.Time // of the wait
 	retried bool      // the wait began before this attempt
@@ -120,7 +123,7 @@ var errWaitedTooLong = status.Error(codes.Unavailable, rpctypes.ErrorDesc(rpctyp
 
 // newAttempt returns an attempt whose clock is stopped. The caller must call close.
 func (l *Limit) newAttempt(ctx context.Context) *attempt {
-	a := &attempt{limit: l, conn: budget.ConnIDOf(ctx), parent: ctx}
+	a := &attempt{limit: l, conn: budget.ConnIDOf(ctx), parent: ctx, pause: retryPause}
 	a.ctx, a.cancel = context.WithCancelCause(ctx)
 	return a
 }
@@ -168,7 +171,7 @@ func (a *attempt) expired(err error) bool {
 func (a *attempt) refused(err error, keys ...waitKey) error {
 	a.stop()
 	if a.retried {
-		ctxtime.Sleep(a.parent, min(retryPause, a.left()))
+		ctxtime.Sleep(a.parent, min(a.pause, a.left()))
 	}
 	if left := a.left(); left < attemptMin {
 		ctxtime.Sleep(a.parent, left)
