@@ -169,7 +169,7 @@ func (b *backup) compare(ctx context.Context, revision int64) error {
 	if _, err := b.command(ctx, "export", file, "--to-revision", fmt.Sprint(revision)); err != nil {
 		return err
 	}
-	if err := interchange.Unwrap(file, database, false); err != nil {
+	if _, err := interchange.Unwrap(file, database, false); err != nil {
 		return err
 	}
 	restored, err := interchange.Read(database, mvcc.Options{})

@@ -36,7 +36,7 @@ type ImportOptions struct {
 	RaiseRevision uint64
 	// AllowFewerMembers accepts a new cluster that is smaller than the member's former cluster.
 	AllowFewerMembers bool
-	// AllowMissingWrites accepts etcd's own database although it lacks committed writes that are in etcd's WAL.
+	// AllowMissingWrites accepts a file that may lack writes that etcd has acknowledged.
 	AllowMissingWrites bool
 	// MovableFolder makes an import keep the snapshot in the folder "member" until the first start. As after
 	// "etcdutl snapshot restore", that folder alone then restores the member in another data directory.

@@ -8,33 +8,40 @@ import (
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 )
 
-// ErrMissingWrites is returned by an import or a restore of etcd's own database, if etcd's WAL has committed writes that
-// the database lacks. See ImportOptions.AllowMissingWrites.
-var ErrMissingWrites = errors.New("etcd's database lacks committed writes")
+// ErrMissingWrites is returned by an import or a restore of a file that may lack writes that etcd has acknowledged.
+// See ImportOptions.AllowMissingWrites.
+var ErrMissingWrites = errors.New("acknowledged writes may be missing")
 
 // applyBacklog is the remedy for writes that are only in etcd's WAL.
-const applyBacklog = "start etcd's members again, wait until they are healthy, and stop them with SIGTERM, the leader last"
+const applyBacklog = "start etcd's members again, wait until they are healthy, stop them with SIGTERM, the leader last, and use the leader's database"
 
-// checkBacklog compares the file with etcd's WAL, if the file is in etcd's data directory. It returns a warning or "".
-func (in *installation) checkBacklog() (warning string, err error) {
-	file, b := shellPath(in.file), datadir.ReadBacklog(in.file, in.set.WALDir)
+// consent refuses a risk of missing writes, unless the operator has accepted it. It returns a warning or "".
+func (in *installation) consent(risk, remedy string) (warning string, err error) {
+	if risk == "" || in.options.AllowMissingWrites {
+		return risk, nil
+	}
+	return "", fmt.Errorf("%w: %s; %s; to %s the file as it is, add --allow-missing-writes", ErrMissingWrites, risk, remedy, in.command)
+}
+
+// checkBacklog judges the comparison of the file with etcd's WAL. A file with a checksum is a snapshot, which needs no WAL.
+func (in *installation) checkBacklog(b datadir.Backlog, checksum bool) (warning string, err error) {
+	file := shellPath(in.file)
 	switch {
 	case b.Running:
-		return fmt.Sprintf("etcd is running on %s, so the database may lack the latest writes in etcd's WAL, and will lack all later writes; "+
-			"to get all writes, stop etcd's members with SIGTERM, the leader last, and use the leader's database", file), nil
-	case b.Committed > 0 && !in.options.AllowMissingWrites:
-		return "", fmt.Errorf("%w: %s lacks at least %d of the committed writes in etcd's WAL, as after a crash or kill -9; %s, then repeat the %s with the leader's database; "+
-			"if etcd can't be started any more, add --allow-missing-writes, which drops those writes",
-			ErrMissingWrites, file, b.Committed, applyBacklog, in.command)
-	case b.Committed > 0:
-		return fmt.Sprintf("%s lacks %d of the writes in etcd's WAL, at least %d of them committed, and Holdfast won't have those writes; keep etcd's files if you may need them",
-			file, b.Committed+b.Uncertain, b.Committed), nil
+		return in.consent("etcd is running on "+file+", so the database may lack the latest writes in etcd's WAL, and will lack all later writes",
+			"stop etcd's members with SIGTERM, the leader last, and use the leader's database")
+	case b.Unread == datadir.ErrNoWAL && (checksum || in.options.AllowMissingWrites):
+		return "", nil
+	case b.Unread == datadir.ErrNoWAL:
+		return in.consent(file+" is no snapshot, and can't be checked without etcd's WAL",
+			"use member/snap/db in etcd's own data directory, with etcd's --wal-dir if it had that flag")
+	case b.Missing > 0:
+		return in.consent(fmt.Sprintf("%s lacks up to %d of the writes in etcd's WAL, as after a crash or kill -9", file, b.Missing+b.Uncertain), applyBacklog)
+	case b.Lossy():
+		return in.consent(fmt.Sprintf("etcd's WAL can't be read completely (%s)", strings.ReplaceAll(b.Unread.Error(), "\n", "; ")), applyBacklog)
 	case b.Uncertain > 0:
-		return fmt.Sprintf("%s may lack the last %d of the writes in etcd's WAL; no acknowledged write is missing if this member was the leader and was stopped last, with SIGTERM; "+
-			"otherwise %s, then use the leader's database", file, b.Uncertain, applyBacklog), nil
-	case b.Unread != nil:
-		return fmt.Sprintf("%s may lack acknowledged writes, because etcd's WAL can't be read completely (%s); unless etcd was stopped with SIGTERM, %s, then use the leader's database",
-			file, strings.ReplaceAll(b.Unread.Error(), "\n", "; "), applyBacklog), nil
+		return fmt.Sprintf("%s may lack the last %d of the writes in etcd's WAL; no acknowledged write is missing if this member was the leader and was stopped last; "+
+			"otherwise use that member's database", file, b.Uncertain), nil
 	}
 	return "", nil
 }
@@ -52,9 +59,13 @@ func (got *Imported) addWarning(line string) {
 	got.Warning = strings.Trim(got.Warning+"\n"+line, "\n")
 }
 
-// warnOfNewerEtcd covers etcd's files in the new member's own data directory. checkBacklog covers the imported file.
-func (in *installation) warnOfNewerEtcd(got *Imported) {
-	if f := folderOf(in.fs, in.set); shellPath(f.Database()) != shellPath(in.file) {
-		got.addWarning(f.newerEtcd(got.Revision))
+// checkNewerEtcd covers etcd's files in the new member's own data directory. checkBacklog covers the imported file.
+func (in *installation) checkNewerEtcd(got *Imported) error {
+	f := folderOf(in.fs, in.set)
+	if shellPath(f.Database()) == shellPath(in.file) {
+		return nil
 	}
+	warning, err := in.consent(f.newerEtcd(got.Revision), "to migrate all writes, import the stopped leader's member/snap/db into another --data-dir")
+	got.addWarning(warning)
+	return err
 }

@@ -240,8 +240,9 @@ func (in *installation) checkEmpty() error {
 // prepareWithFloor is prepare, with the revision floor that a restore needs.
 func (in *installation) prepareWithFloor() (r Restored, err error) {
 	if in.command != restoreCommand {
-		r.Imported, err = in.prepare()
-		in.warnOfNewerEtcd(&r.Imported)
+		if r.Imported, err = in.prepare(); err == nil {
+			err = in.checkNewerEtcd(&r.Imported)
+		}
 		return r, err
 	}
 	dirs := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}
@@ -281,9 +282,14 @@ func (in *installation) prepare() (got Imported, err error) {
 	if !in.movable() {
 		defer os.RemoveAll(scratch) // the next steps may need the space
 	}
-	warning, backlogErr := in.checkBacklog() // before the copy, in case etcd stops meanwhile
+	backlog := datadir.ReadBacklog(in.file, in.set.WALDir) // before the copy, in case etcd stops meanwhile
 	in.progress("unpacking the file (1/3)")
-	if err := cmp.Or(in.unpack(database), backlogErr); err != nil {
+	checksum, err := in.unpack(database)
+	if err != nil {
+		return got, err
+	}
+	warning, err := in.checkBacklog(backlog, checksum)
+	if err != nil {
 		return got, err
 	}
 	former, err := in.checkClusterSize(database)
@@ -296,10 +302,11 @@ func (in *installation) prepare() (got Imported, err error) {
 	return got, err
 }
 
-func (in *installation) unpack(database string) error {
+// unpack also reports whether the source has a checksum.
+func (in *installation) unpack(database string) (checksum bool, err error) {
 	if p := in.options.Point; p != nil {
 		defer debug.FreeOSMemory() // the replayed state is loaded again from the database
-		return p.Write(database)
+		return true, p.Write(database)
 	}
 	return interchange.Unwrap(in.file, database, in.options.Unchecked)
 }

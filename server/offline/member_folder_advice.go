@@ -106,9 +106,9 @@ func (f memberFolder) refuseEtcd(why error) error {
 	if f.HasWAL() { // the command is a restore
 		purpose = "to replace Holdfast's data with etcd's database (Holdfast's data is set aside, revisions jump, and history is compacted)"
 	}
-	lossy := datadir.ReadBacklog(f.Database(), f.WAL).Committed > 0
+	lossy := datadir.ReadBacklog(f.Database(), f.WAL).Lossy()
 	if lossy {
-		purpose += " without the committed writes that are only in etcd's WAL"
+		purpose += " without any acknowledged writes that are only in etcd's WAL"
 	}
 	serve := fmt.Sprintf("%s, stop all members, the leader last, give each the leader's copy, and run `%s`", purpose, f.migration(moved, beside, lossy))
 	if beside && f.HasWAL() {
@@ -117,17 +117,16 @@ func (f memberFolder) refuseEtcd(why error) error {
 	return fmt.Errorf("%w: %s: %w; %s; to start without that database, run `%s`", identity.ErrForeign, f.Database(), why, serve, without)
 }
 
-// newerEtcd returns a warning if the folder has, or may get, writes after the revision of an imported file.
+// newerEtcd returns "" unless the folder has, or may get, writes after the revision of an imported file.
 func (f memberFolder) newerEtcd(revision int64) string {
-	const action = "to migrate all writes, import the stopped leader's member/snap/db into another --data-dir"
 	if _, err := os.Stat(f.Database()); err != nil {
 		return ""
 	}
 	if _, why := f.ReadRestore(); errors.Is(why, datadir.EtcdRuns) {
-		return fmt.Sprintf("etcd is running in %s, and Holdfast won't get its later writes; %s", shellPath(f.Data), action)
+		return fmt.Sprintf("etcd is running in %s, and Holdfast won't get its later writes", shellPath(f.Data))
 	}
 	if last, _ := interchange.LastChange(f.Database()); last > revision { // an unreadable database proves nothing
-		return fmt.Sprintf("%s has revision %d, but the imported file ends at %d; %s", shellPath(f.Database()), last, revision, action)
+		return fmt.Sprintf("%s has revision %d, but the imported file ends at %d", shellPath(f.Database()), last, revision)
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
@@ -22,16 +23,16 @@ func RehearseImport(cfg settings.Config, file string, o ImportOptions) (got Impo
 	if err != nil {
 		return got, err
 	}
-	warning, backlogErr := in.checkBacklog()
-	database := file
-	if o.Point != nil || !interchange.Readable(file, o.Unchecked) {
+	backlog, database := datadir.ReadBacklog(file, in.set.WALDir), file
+	readable, checksum := interchange.Readable(file, o.Unchecked)
+	if o.Point != nil || !readable {
 		scratch, err := os.MkdirTemp("", "holdfast-import-")
 		if err != nil {
 			return got, err
 		}
 		defer os.RemoveAll(scratch)
 		database = filepath.Join(scratch, "db")
-		if err := in.unpack(database); err != nil {
+		if checksum, err = in.unpack(database); err != nil {
 			return got, err
 		}
 	}
@@ -39,11 +40,12 @@ func RehearseImport(cfg settings.Config, file string, o ImportOptions) (got Impo
 		return got, err
 	}
 	got.Member, got.Voters = in.set.Member, len(in.set.Initial.Members)
+	warning, backlogErr := in.checkBacklog(backlog, checksum)
 	got.Warning = warning
 	in.warnOfV2Keys(&got)
-	in.warnOfNewerEtcd(&got)
+	newerErr := in.checkNewerEtcd(&got)
 	got.FormerVoters, err = in.checkClusterSize(database)
-	return got, cmp.Or(backlogErr, in.checkDirectories(), err)
+	return got, cmp.Or(backlogErr, in.checkDirectories(), err, newerErr)
 }
 
 // checkDirectories makes the checks of an import that concern existing data, without the lock.

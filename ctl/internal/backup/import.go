@@ -30,8 +30,8 @@ The command warns of active alarms, of data that exceeds the memory limit or the
 and of each inconsistent row that it has to adjust. --dry-run prints the same warnings
 and a summary of FILE, and creates nothing.
 
-If FILE is member/snap/db in etcd's data directory, the command also reads etcd's WAL,
-and refuses a database that lacks committed writes, as after a crash of etcd.
+If FILE is etcd's member/snap/db, the command also needs etcd's WAL, and refuses a
+database that may lack acknowledged writes, as after a crash of etcd.
 
 Run the command once for each member, with the same FILE, --initial-cluster and
 --initial-cluster-token; then start all members with the same flags. Members that were

@@ -33,17 +33,25 @@ func TestCommandsCheckEtcdWAL(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+	crashed, alone := etcdDatabase(t, "killed", "killed"), etcdDatabase(t, "killed", "")
+	spare, copied := filepath.Join(crashed, "..", "..", "wal", "0.tmp"), filepath.Join(t.TempDir(), "copy")
+	must(0, errors.Join(os.WriteFile(spare, nil, 0o600), os.Link(alone, copied)))
 	for name, c := range map[string]struct {
 		args    []string
 		refused bool
 		want    string // in the error or a warning
 	}{
-		"committed write":   {[]string{behind}, true, "--allow-missing-writes"},
-		"accepted loss":     {[]string{behind, "--allow-missing-writes"}, false, "at least 1 of them committed"},
-		"commit index lags": {[]string{etcdDatabase(t, "killed", "killed")}, false, "may lack the last 1 of the writes"},
-		"running":           {[]string{running}, false, "etcd is running"},
-		"stopped":           {[]string{etcdDatabase(t, "stopped", "stopped")}, false, ""},
-		"copy":              {[]string{etcdDatabase(t, "killed", "")}, false, ""},
+		"committed write":         {[]string{behind}, true, "--allow-missing-writes"},
+		"accepted loss":           {[]string{behind, "--allow-missing-writes"}, false, "lacks up to 1 of the writes"},
+		"tail after a crash":      {[]string{crashed}, true, "lacks up to 1 of the writes"},
+		"tail after a clean stop": {[]string{etcdDatabase(t, "killed", "killed")}, false, "may lack the last 1 of the writes"},
+		"running":                 {[]string{running}, true, "etcd is running"},
+		"stopped":                 {[]string{etcdDatabase(t, "stopped", "stopped")}, false, ""},
+		"restored by etcdutl":     {[]string{etcdDatabase(t, "restored", "restored")}, false, ""},
+		"snapshot":                {[]string{snapshotWithKey(t, "v")}, false, ""},
+		"WAL elsewhere":           {[]string{alone}, true, "--wal-dir"},
+		"copy":                    {[]string{copied}, true, "--allow-missing-writes"},
+		"accepted copy":           {[]string{copied, "--allow-missing-writes"}, false, ""},
 	} {
 		for _, command := range [][]string{{"import"}, {"import", "--dry-run"}, {"restore"}} {
 			dir := filepath.Join(t.TempDir(), "data")

@@ -78,7 +78,7 @@ func TestDryRunWarnsLikeImportAndRestore(t *testing.T) {
 		root, out := program.Root(), &strings.Builder{}
 		root.SetOut(out)
 		root.SetErr(out)
-		root.SetArgs(append(command, "--skip-hash-check", "--data-dir", filepath.Join(dir, "data"), "--memory-limit-bytes=16777216", "--quota-backend-bytes=4194304"))
+		root.SetArgs(append(command, "--skip-hash-check", "--allow-missing-writes", "--data-dir", filepath.Join(dir, "data"), "--memory-limit-bytes=16777216", "--quota-backend-bytes=4194304"))
 		if err := root.Execute(); err != nil {
 			t.Fatalf("%q: %v", command, err)
 		}
@@ -94,14 +94,14 @@ func TestDryRunWarnsLikeImportAndRestore(t *testing.T) {
 		if files, err := os.ReadDir(dir); err != nil || dry != (len(files) == 0) {
 			t.Errorf("%q leaves %v, %v; want files only after a real run", command, files, err)
 		}
-		if out, err := holdfast(t, "import", database, "--dry-run", "--skip-hash-check", "--data-dir", filepath.Join(dir, "data")); dry != (err == nil) {
+		if out, err := holdfast(t, "import", database, "--dry-run", "--skip-hash-check", "--allow-missing-writes", "--data-dir", filepath.Join(dir, "data")); dry != (err == nil) {
 			t.Errorf("a dry run after %q: %v; want a refusal only if the directory has a member\n%s", command, err, out)
 		}
 	}
 }
 
 // An old snapshot that is imported into etcd's own directory lacks the writes of the database there.
-func TestImportWarnsOfNewerDatabase(t *testing.T) {
+func TestImportRefusesToHideNewerDatabase(t *testing.T) {
 	address, dir := servertest.Start(t, 1).Addr(0), t.TempDir()
 	old, database := filepath.Join(t.TempDir(), "old.db"), filepath.Join(dir, "member", "snap", "db")
 	if err := os.MkdirAll(filepath.Dir(database), 0o700); err != nil {
@@ -112,15 +112,12 @@ func TestImportWarnsOfNewerDatabase(t *testing.T) {
 	if err := errors.Join(err, os.WriteFile(database, newer, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct {
-		args []string
-		warn bool
-	}{{[]string{database, "--dry-run"}, false}, {[]string{old, "--dry-run"}, true}, {[]string{old}, true}} {
-		out, err := holdfast(t, append([]string{"import", "--data-dir", dir, "-o", "json"}, c.args...)...)
-		if err != nil || strings.Contains(out, "but the imported file ends at 1") != c.warn {
-			t.Errorf("import %v: %v, want a warning: %t\n%s", c.args, err, c.warn, out)
-		}
-	}
+	const lacks = "but the imported file ends at 1"
+	command := "import -o json --data-dir " + dir + " "
+	expectRun(t, command+database+" --dry-run", 0)
+	expectRun(t, command+old+" --dry-run", cli.ExitData, lacks)
+	expectRun(t, command+old, cli.ExitData, lacks)
+	expectRun(t, command+old+" --allow-missing-writes", 0, lacks)
 	if _, err := holdfast(t, "import", "import_test.go", "--dry-run"); cli.ExitCode(err) != cli.ExitData {
 		t.Errorf("import of another kind of file: %v, want exit code %d", err, cli.ExitData)
 	}

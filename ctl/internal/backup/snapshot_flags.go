@@ -32,7 +32,7 @@ func (f *snapshotFlags) bind(cmd *cobra.Command, do func(cfg server.Config, file
 	flags := cmd.Flags()
 	flags.BoolVar(&f.options.Unchecked, "skip-hash-check", false, "don't require or verify the trailing SHA-256, which an etcd member's own member/snap/db lacks")
 	flags.BoolVar(&f.options.AllowFewerMembers, "allow-fewer-members", false, "accept an --initial-cluster that is smaller than this member's former cluster")
-	flags.BoolVar(&f.options.AllowMissingWrites, "allow-missing-writes", false, "accept an etcd member's own member/snap/db although it lacks committed writes that are in etcd's WAL")
+	flags.BoolVar(&f.options.AllowMissingWrites, "allow-missing-writes", false, "accept a file that may lack acknowledged writes, such as a copy of etcd's member/snap/db")
 	flags.StringVarP(&f.output, "output", "o", "text", "output format: text or json")
 	own := map[string]flag.Value{"o": flags.Lookup("output").Value}
 	flags.VisitAll(func(f *pflag.Flag) { own[f.Name] = f.Value })

@@ -48,7 +48,7 @@ func importDivergent(t *testing.T, args ...string) *proc.Cluster {
 	var members []raft.Member
 	cluster := uint64(0)
 	three := prepared(t, serverBinary, 3, func(m *proc.Member, flags []string) {
-		said, id := tool(t, serverBinary, append([]string{"import", good, "--skip-hash-check"}, flags...)...), uint64(0)
+		said, id := tool(t, serverBinary, append([]string{"import", good, "--skip-hash-check", "--allow-missing-writes"}, flags...)...), uint64(0)
 		if _, err := fmt.Sscanf(said, "member %x of cluster %x:", &id, &cluster); err != nil {
 			t.Fatalf("import says %q: %v", said, err)
 		}

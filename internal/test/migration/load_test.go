@@ -1,7 +1,9 @@
 package migration
 
 import (
+	"bytes"
 	"context"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -24,7 +26,7 @@ func TestUnderLoad(t *testing.T) {
 				source := startEtcd(t, version)
 				load := source.startLoad()
 				awaitWrites(t, load, 200)
-				if out := run(t, holdfast, "import", databaseOf(source.Members[0]), "--skip-hash-check", "--dry-run"); !strings.Contains(out, "etcd is running") {
+				if out := run(t, holdfast, "import", databaseOf(source.Members[0]), "--skip-hash-check", "--allow-missing-writes", "--dry-run"); !strings.Contains(out, "etcd is running") {
 					t.Errorf("no warning of the running etcd:\n%s", out)
 				}
 				end(source)
@@ -47,9 +49,11 @@ func killAndRestart(c *cluster) {
 	check(t, m.Restart(patient(t), "--backend-batch-interval=1h", "--backend-batch-limit=1000000")) // or the loss would depend on timing
 	client := c.root(m)
 	defer client.Close()
-	for range 3 { // a later entry carries the commit index to the disk
-		must(client.Put(patient(t), "only in the WAL", ""))(t)
-	}
+	must(client.Put(patient(t), "only in the WAL", ""))(t) // no later entry carries the commit index to the disk
+	poll.Until(t, "the put in the member's WAL", func() bool {
+		wal := must(filepath.Glob(filepath.Join(m.DataDir, "member", "wal", "*.wal")))(t)
+		return bytes.Contains(must(os.ReadFile(wal[len(wal)-1]))(t), []byte("only in the WAL"))
+	})
 	check(t, c.KillAll())
 	for _, command := range [][]string{{"import"}, {"import", "--dry-run"}, {"restore"}} {
 		args := append(command, databaseOf(m), "--skip-hash-check", "--data-dir="+t.TempDir())

@@ -13,9 +13,10 @@ import (
 // Backlog describes the writes in etcd's WAL that follow the last entry that etcd's database records.
 // etcd acknowledges a write before the write reaches the database.
 type Backlog struct {
-	// Committed counts the writes at or below the WAL's commit index.
-	Committed int
-	// Uncertain counts the other writes. etcd doesn't sync the commit index, so they may have been acknowledged too.
+	// Missing counts the writes that this member may have acknowledged. After a crash, those are all writes, because etcd
+	// doesn't sync the commit index.
+	Missing int
+	// Uncertain counts the other writes. Only another member can have acknowledged them.
 	Uncertain int
 	// Running is true if etcd has the database open. The WAL isn't read then.
 	Running bool
@@ -23,33 +24,52 @@ type Backlog struct {
 	Unread error
 }
 
+// ErrNoWAL is the Unread of a file that can't be compared with any WAL.
+var ErrNoWAL = errors.New("etcd's WAL was not found")
+
 var errDamagedWAL = errors.New("a record is torn or damaged")
 
 // ReadBacklog compares a database at FOLDER/snap/db with the WAL in FOLDER/wal and in walDir, because etcd may have run
-// with either. Any other file has no backlog. Neither has an unreadable database, which the import itself reports.
+// with either. Any other file has no WAL. A database that this user can't read has no backlog: the import reports it.
 func ReadBacklog(database, walDir string) (b Backlog) {
 	folder := etcdFolderOf(database)
 	if folder == "" {
-		return b
+		return Backlog{Unread: ErrNoWAL}
 	}
 	applied, err := interchange.AppliedIndex(database)
-	if err != nil {
-		return Backlog{Running: errors.Is(checkStopped(database), EtcdRuns)}
+	switch {
+	case err == nil:
+	case errors.Is(checkStopped(database), EtcdRuns):
+		return Backlog{Running: true}
+	case errors.Is(err, interchange.ErrBadFile): // possibly a compressed database
+		return Backlog{Unread: ErrNoWAL}
+	default:
+		return b
 	}
 	version, _ := interchange.ClusterVersion(database) // no version is the strictest case
+	found := false
 	for _, dir := range slices.Compact([]string{filepath.Join(folder, "wal"), walDir}) {
 		writes, commit, err := writesAfter(dir, applied)
-		if version != "" && version < "3.5" && closedCleanly(dir) {
+		missing, _ := slices.BinarySearch(writes, commit+1)
+		if !closedCleanly(dir) {
+			missing = len(writes)
+		} else if version != "" && version < "3.5" {
 			// These versions record an index only with a change, so the database may reflect later
 			// entries, such as a failed comparison. A clean stop applies all committed entries.
-			commit = 0
+			missing = 0
 		}
-		committed, _ := slices.BinarySearch(writes, commit+1)
-		b.Committed, b.Uncertain = max(b.Committed, committed), max(b.Uncertain, len(writes)-committed)
+		b.Missing, b.Uncertain = max(b.Missing, missing), max(b.Uncertain, len(writes)-missing)
 		b.Unread = errors.Join(b.Unread, err)
+		found = found || len(etcdSegments(dir)) > 0
+	}
+	if !found && b.Unread == nil {
+		b.Unread = ErrNoWAL
 	}
 	return b
 }
+
+// Lossy reports whether the database of a stopped etcd may lack writes that its member has acknowledged.
+func (b Backlog) Lossy() bool { return b.Missing > 0 || b.Unread != nil }
 
 // etcdFolderOf returns FOLDER if a path is FOLDER/snap/db or a link to such a file, and otherwise "".
 func etcdFolderOf(database string) string {

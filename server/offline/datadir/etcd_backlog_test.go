@@ -87,24 +87,26 @@ func TestReadBacklog(t *testing.T) {
 		files   files
 		want    Backlog
 	}{
-		"no WAL":                 {"3.7.0", nil, Backlog{}},
+		"no WAL":                 {"3.7.0", nil, Backlog{Unread: ErrNoWAL}},
 		"all applied":            {"3.7.0", only(put(9), put(10), commit(10)), Backlog{}},
 		"commit index lags":      {"3.7.0", only(put(9), put(10), commit(8), put(11)), Backlog{Uncertain: 1}},
-		"committed":              {"3.7.0", only(put(10), put(11), put(12), commit(12), put(13)), Backlog{Committed: 2, Uncertain: 1}},
+		"tail after a crash":     {"3.7.0", files{firstSegment: segmentOf(put(11), commit(10)), "wal/1.tmp": nil}, Backlog{Missing: 1}},
+		"complete after a crash": {"3.7.0", files{firstSegment: segmentOf(put(10), commit(9)), "wal/0.tmp": nil}, Backlog{}},
+		"committed":              {"3.7.0", only(put(10), put(11), put(12), commit(12), put(13)), Backlog{Missing: 2, Uncertain: 1}},
 		"no writes":              {"3.7.0", only(entry(11, nil), entry(12, login), v2, commit(13)), Backlog{}},
 		"replaced by a leader":   {"3.7.0", only(put(11), put(12), entry(11, nil), commit(11)), Backlog{}},
-		"snapshot of a leader":   {"3.7.0", only(put(10), walRecord{recordSnapshot, message(nil, 50, 2)}, commit(50)), Backlog{Committed: 1}},
-		"in an earlier segment":  {"3.7.0", files{from(0): {1}, from(10): lost, from(12): segmentOf(commit(11))}, Backlog{Committed: 1}},
-		"separate WAL":           {"3.7.0", files{"separate/" + filepath.Base(firstSegment): lost}, Backlog{Committed: 1}},
+		"snapshot of a leader":   {"3.7.0", only(put(10), walRecord{recordSnapshot, message(nil, 50, 2)}, commit(50)), Backlog{Missing: 1}},
+		"in an earlier segment":  {"3.7.0", files{from(0): {1}, from(10): lost, from(12): segmentOf(commit(11))}, Backlog{Missing: 1}},
+		"separate WAL":           {"3.7.0", files{"separate/" + filepath.Base(firstSegment): lost}, Backlog{Missing: 1}},
 		"torn":                   {"3.7.0", files{firstSegment: lost[:len(lost)-1]}, Backlog{Uncertain: 1, Unread: errDamagedWAL}},
 		"3.4 after a clean stop": {"3.4.0", files{firstSegment: lost}, Backlog{Uncertain: 1}},
-		"3.4 after a crash":      {"3.4.0", files{firstSegment: lost, "wal/0.tmp": nil}, Backlog{Committed: 1}},
+		"3.4 after a crash":      {"3.4.0", files{firstSegment: lost, "wal/0.tmp": nil}, Backlog{Missing: 1}},
 	} {
 		db := writeFolder(t, c.version, c.files)
 		path := db.Path()
 		db.Close()
 		got := ReadBacklog(path, filepath.Join(path, "..", "..", "separate"))
-		if got.Committed != c.want.Committed || got.Uncertain != c.want.Uncertain || got.Running || !errors.Is(got.Unread, c.want.Unread) {
+		if got.Missing != c.want.Missing || got.Uncertain != c.want.Uncertain || got.Running || !errors.Is(got.Unread, c.want.Unread) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}
@@ -121,7 +123,7 @@ func TestBacklogFollowsPaths(t *testing.T) {
 	}
 	t.Chdir(filepath.Dir(path))
 	for _, name := range []string{"db", link} {
-		if got := ReadBacklog(name, ""); got != (Backlog{Committed: 1}) {
+		if got := ReadBacklog(name, ""); got != (Backlog{Missing: 1}) {
 			t.Errorf("%s: %+v, want one committed write", name, got)
 		}
 	}

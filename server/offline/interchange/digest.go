@@ -24,19 +24,19 @@ const gzipMagic = "\x1f\x8b"
 // written, and compares the SHA-256 that follows it. A file without one, such
 // as a member's own member/snap/db, is accepted only if unchecked is set:
 // without it a copy that was made while etcd was writing can't be recognized.
-// The file may be compressed with gzip, and may be a pipe.
-func Unwrap(from, to string, unchecked bool) (err error) {
+// The file may be compressed with gzip, and may be a pipe. checksum reports whether the file has a SHA-256.
+func Unwrap(from, to string, unchecked bool) (checksum bool, err error) {
 	in, err := os.Open(from)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer in.Close()
 	if info, err := in.Stat(); err == nil && info.IsDir() {
-		return fmt.Errorf("%s is a directory: pass a snapshot file, or member/snap/db from etcd's data directory", from)
+		return false, fmt.Errorf("%s is a directory: pass a snapshot file, or member/snap/db from etcd's data directory", from)
 	}
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer func() {
 		if err = errors.Join(err, out.Close()); err != nil {
@@ -46,38 +46,39 @@ func Unwrap(from, to string, unchecked bool) (err error) {
 	size, err := decompress(out, bufio.NewReader(in))
 	switch {
 	case err != nil:
-		return fmt.Errorf("copy %s: %w", from, err)
+		return false, fmt.Errorf("copy %s: %w", from, err)
 	case size%sectorBytes == sha256.Size:
-		size -= sha256.Size
+		size, checksum = size-sha256.Size, true
 	case size == 0:
-		return fmt.Errorf("%w: %s is empty; copy the file again, or use another snapshot", ErrBadFile, from)
+		return false, fmt.Errorf("%w: %s is empty; copy the file again, or use another snapshot", ErrBadFile, from)
 	case size%sectorBytes != 0:
-		return fmt.Errorf("%w: %s has %d bytes, which is not a multiple of %d, with or without a SHA-256 of %d; copy the file again, or use another snapshot", ErrBadFile, from, size, sectorBytes, sha256.Size)
+		return false, fmt.Errorf("%w: %s has %d bytes, which is not a multiple of %d, with or without a SHA-256 of %d; copy the file again, or use another snapshot", ErrBadFile, from, size, sectorBytes, sha256.Size)
 	case !unchecked:
-		return fmt.Errorf("%w: %s has no SHA-256 trailer (a database copied from a data directory has none; use --skip-hash-check to accept it)", ErrBadFile, from)
+		return false, fmt.Errorf("%w: %s has no SHA-256 trailer (a database copied from a data directory has none; use --skip-hash-check to accept it)", ErrBadFile, from)
 	}
 	if !unchecked {
 		if err := compareDigest(out, size, from); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return out.Truncate(size)
+	return checksum, out.Truncate(size)
 }
 
 // Readable reports whether Load can read a snapshot file in place, with the same result as after Unwrap. A pipe, a
 // compressed or damaged file, and the database of a running etcd are not readable in place.
-func Readable(path string, unchecked bool) bool {
+func Readable(path string, unchecked bool) (readable, checksum bool) {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() {
-		return false
+		return false, false
 	}
-	if rest := info.Size() % sectorBytes; rest != 0 && rest != sha256.Size {
-		return false
+	rest := info.Size() % sectorBytes
+	if rest != 0 && rest != sha256.Size {
+		return false, false
 	}
 	if !unchecked {
 		_, err = verifyDigest(path)
 	}
-	return err == nil && inspect(path, func(*bbolt.Tx) error { return nil }) == nil
+	return err == nil && inspect(path, func(*bbolt.Tx) error { return nil }) == nil, rest == sha256.Size
 }
 
 // decompress copies in to out, through gzip if in is compressed.

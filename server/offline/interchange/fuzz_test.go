@@ -122,7 +122,7 @@ func FuzzUnwrap(f *testing.F) {
 		if err := os.WriteFile(from, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := Unwrap(from, to, unchecked); err != nil {
+		if _, err := Unwrap(from, to, unchecked); err != nil {
 			if !errors.Is(err, ErrBadFile) {
 				t.Fatal(err)
 			}
