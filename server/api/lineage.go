@@ -5,7 +5,11 @@ import (
 	"strconv"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 // LineageHeader is the gRPC response header of Maintenance.Status and Maintenance.Snapshot that
@@ -27,4 +31,29 @@ func setLineageHeader(ctx context.Context, lineage uint64) {
 		// SetHeader fails only for in-process callers, which have no headers.
 		_ = grpc.SetHeader(ctx, metadata.Pairs(LineageHeader, strconv.FormatUint(lineage, 16)))
 	}
+}
+
+// StampField is a metadata field of Maintenance.Status. In a request, it has the index of a log entry, in decimal. The
+// member, even a learner, then first applies every acknowledged write. The response's header has the entry's
+// [raft.Stamp] in hexadecimal, or 0 if that is unknown. Clusters whose disks were reverted differ only in their stamps.
+const StampField = "holdfast-stamp"
+
+// confirm serves a request that has StampField.
+func (s *Service) confirm(ctx context.Context) error {
+	asked := metadata.ValueFromIncomingContext(ctx, StampField)
+	if len(asked) == 0 {
+		return nil
+	}
+	index, err := strconv.ParseUint(asked[0], 10, 64)
+	if err != nil {
+		return status.Errorf(codes.InvalidArgument, "%s is not a number: pass the index of a log entry", StampField)
+	}
+	if _, err := s.backend.View(ctx, true); err != nil {
+		return ToGRPC(err)
+	}
+	var stamp uint64
+	if stamps := s.backend.Status().Raft.Stamps.UpTo(raft.Index(index)); len(stamps) > 0 {
+		stamp = stamps[len(stamps)-1].Value
+	}
+	return grpc.SetHeader(ctx, metadata.Pairs(StampField, strconv.FormatUint(stamp, 16)))
 }

@@ -25,6 +25,9 @@ const joiningText = "[" + string(reason.Joining) + "] etcdserver: the member doe
 
 // Status describes this member.
 func (s *Service) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
+	if err := s.confirm(ctx); err != nil {
+		return nil, err
+	}
 	st := s.backend.Status()
 	setLineageHeader(ctx, st.Lineage)
 	resp := &pb.StatusResponse{

@@ -3,6 +3,7 @@ package archive
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // A follower whose disk was reverted continues from an earlier file. A copy of the archive also has the files that the
@@ -42,6 +43,13 @@ func (a *Archive) findBranches(h *History) {
 // parent returns the index of the file that precedes files[i] on its path, or -1.
 func parent(files []*file, i int) int {
 	f, forked := files[i], false
+	if i > 0 && f.forgets(files[i-1]) {
+		for j, earlier := range slices.Backward(files[:i]) {
+			if earlier.To.Index != 0 && earlier.To.Bytes == f.From.Bytes {
+				return j
+			}
+		}
+	}
 	for j := i - 1; j >= 0 && f.Continues; j-- {
 		switch end := &files[j].To; {
 		case forked && *end == f.From:
@@ -53,6 +61,12 @@ func parent(files []*file, i int) int {
 		}
 	}
 	return i - 1
+}
+
+// forgets reports whether f is a base after a gap, whose follower lacked entries of the previous file. Such a base
+// continues no position, but has the count of bytes of the follower's last file.
+func (f *file) forgets(previous *file) bool {
+	return !f.Continues && f.From.Index != 0 && f.From.Bytes < previous.To.Bytes
 }
 
 // withoutRecoveredJournals omits each journal that a restarted follower has replaced with the next file.
@@ -84,6 +98,26 @@ func (a *Archive) withBranches() (all []*History) {
 		all = append(append(all, h.branches...), h)
 	}
 	return all
+}
+
+// checkOneLine returns an error if the archive has files from both before and after a revert of the follower's disk.
+func (a *Archive) checkOneLine() error {
+	var found []string
+	for _, h := range a.Histories {
+		found = append(found, h.branchWarnings()...)
+		if newest := last(a.Histories); h.outlasts(newest) {
+			found = append(found, fmt.Sprintf("the follower returned to history %s after history %s, as after a revert of its disk", h.ID, newest.ID))
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	return fmt.Errorf("the archive joins two branches:\n  %s\nKeep this copy for the abandoned files, and copy the follower's directory to a new destination", strings.Join(found, "\n  "))
+}
+
+// outlasts reports whether h has a later file than other.
+func (h *History) outlasts(other *History) bool {
+	return last(h.files).ID.Number > last(other.files).ID.Number
 }
 
 // branchWarnings describes the branches of a history.

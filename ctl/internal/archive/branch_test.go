@@ -68,7 +68,9 @@ func TestCopySurvivesARevertOfTheFollowersDisk(t *testing.T) {
 				}
 				g.useDisk(g.copyTo(vault))
 				a := g.open()
-				must(a.Verify())
+				_, err := a.Verify()
+				g.contains(fmt.Sprint(err), "joins two branches")
+				g.ok(a.Err())
 				g.restores(a, Target{}, g.cluster, 9)
 				g.contains(a.restorable(), "revisions 1 to 5")
 				g.restoresSpans(a, g.cluster)
@@ -80,6 +82,7 @@ func TestCopySurvivesARevertOfTheFollowersDisk(t *testing.T) {
 				g.wait(time.Hour)
 				g.ok(g.recorder.maintain(g.now, true))
 				g.wantSpans("10-10")
+				must(g.open().Verify())
 			})
 		}
 	}
@@ -103,6 +106,35 @@ func TestBranchOfARevertedClusterIsNotJoined(t *testing.T) {
 	}
 }
 
+// A base after a gap continues no file. With enough segments, the file that the follower returned to is in a fold.
+func TestBranchBeforeAGapIsNotJoined(t *testing.T) {
+	for _, segments := range []int{1, foldMin} {
+		g := startRig(t)
+		g.segment("a")
+		g.segment("a")
+		snapshot := g.copyTo(image{})
+		for range segments {
+			g.segment("abandoned")
+		}
+		abandoned, vault := g.cluster, g.copyTo(image{})
+		g.cluster = newCluster(1)
+		for range segments + 5 {
+			g.put("a")
+		}
+		g.discarded = g.state.AppliedIndex()
+		g.useDisk(snapshot)
+		g.ok(g.start())
+		g.sync()
+		g.useDisk(g.copyTo(vault))
+		branch := g.open().Histories[0].ID + ".1"
+		g.refuses(Target{Revision: 4}, "--history "+branch)
+		g.restores(g.open(), Target{History: branch, Revision: 4}, abandoned, 4)
+		g.restores(g.open(), Target{Revision: 3}, g.cluster, 3)
+		_, err := g.open().Verify()
+		g.contains(fmt.Sprint(err), "joins two branches")
+	}
+}
+
 func TestCopiedJournalOfAKilledFollowerIsNoBranch(t *testing.T) {
 	g := startRig(t)
 	g.put("a")
@@ -114,6 +146,7 @@ func TestCopiedJournalOfAKilledFollowerIsNoBranch(t *testing.T) {
 	g.segment("c")
 	g.useDisk(g.copyTo(vault))
 	g.wantSpans("1-4")
+	must(g.open().Verify())
 	g.ok(g.start())
 	g.segment("d")
 	g.wantSpans("1-5")
@@ -138,4 +171,6 @@ func TestEndIsNotTakenFromARestoreThatARevertHasUndone(t *testing.T) {
 	g.refuses(Target{}, "returned to history "+continued, "--history")
 	g.refuses(Target{Time: g.now.wall + 1000}, "returned to history "+continued)
 	g.restores(g.open(), Target{History: continued}, original, 3)
+	_, err := g.open().Verify()
+	g.contains(fmt.Sprint(err), "joins two branches", "returned to history "+continued)
 }

@@ -268,7 +268,7 @@ func (h *History) findDamage(dir string) {
 	}
 	var previous *file
 	for _, f := range h.files[first:] {
-		if previous != nil && previous.err == nil && f.Continues && f.From.Position != previous.To.Position {
+		if previous != nil && previous.err == nil && (f.Continues && f.From.Position != previous.To.Position || f.forgets(previous)) {
 			h.Damage = append(h.Damage, fmt.Sprintf("%s is missing or incomplete: %s doesn't continue %s",
 				filepath.Join(dir, missingBetween(previous, f)), f.name(), previous.name()))
 		}

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -119,11 +120,12 @@ func (g *rig) tryFollowFor(d time.Duration, member sourceFunc) (*Follower, error
 func TestRefusedLoginIsRetriedAfterAPause(t *testing.T) {
 	withVirtualTime(t, func(g *rig) {
 		logins := 0
-		g.followFor(70*time.Second, func(feed.Request) (feed.Response, error) {
+		_, err := g.tryFollowFor(70*time.Second, func(feed.Request) (feed.Response, error) {
 			logins++
 			return feed.Response{}, &RefusedError{errors.New("wrong password")}
 		})
 		g.contains(g.messages.String(), "wrong password")
+		g.contains(fmt.Sprint(err), "no member has sent a base")
 		if logins != 3 {
 			g.Errorf("%d logins in 70 s, want 3", logins)
 		}

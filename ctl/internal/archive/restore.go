@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/holdfast-db/holdfast/member/feed"
 	"github.com/holdfast-db/holdfast/member/state"
 )
 
@@ -15,6 +16,8 @@ type Point struct {
 	Command  int      `json:"command"`
 	Revision int64    `json:"revision"`
 	Time     Interval `json:"time"`
+	// Recorded is the first position that the archive has at or after the point. Only Restore sets it.
+	Recorded feed.Position `json:"-"`
 }
 
 func (p Point) String() string {
@@ -71,6 +74,7 @@ func (a *Archive) restoreIn(span *Span, t Target) (*Restored, error) {
 	}
 	out := &Restored{}
 	capture := func() { out.Point, out.View = r.point(span.History), r.state.View() }
+	defer func() { out.Recorded = r.at.Position }()
 	if r.state.Revision() == t.Revision {
 		capture()
 		out.addWarning("revision %d was created before the span's first base, so leases, users and roles are those of %v", t.Revision, r.at.Received)

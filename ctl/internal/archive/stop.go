@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -101,7 +102,7 @@ func (f *Follower) reportStop() error {
 		return fmt.Errorf("the follower stopped before it had caught up, so the archive lacks the entries after %d, "+
 			"with changes after revision %d: %s", r.stored.Index, f.Revision(), action)
 	case r.stored.Index == 0:
-		r.report(Problem, "no member has sent a base, so the archive lacks the current data; check --endpoints")
+		return errors.New("no member has sent a base, so the archive lacks the current data: check --endpoints")
 	default:
 		r.report(Problem, "no member confirmed the end of the archive, so any changes after revision %d (%v) are missing; "+
 			"to fetch such changes, start the follower again", f.Revision(), r.confirmed)

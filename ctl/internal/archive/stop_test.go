@@ -112,11 +112,11 @@ func TestStopDuringAnOutageIsQuick(t *testing.T) {
 		began := time.Now()
 		ctx, cancel := context.WithTimeout(g.Context(), time.Minute)
 		defer cancel()
-		g.ok(f.Run(ctx, []string{"hung"}, func(ctx context.Context, _ string) (feed.Source, error) {
+		err := f.Run(ctx, []string{"hung"}, func(ctx context.Context, _ string) (feed.Source, error) {
 			ctxtime.Sleep(ctx, 5*time.Second)
 			return nil, errors.New("no response")
-		}))
-		g.contains(g.messages.String(), "no member has sent a base")
+		})
+		g.contains(fmt.Sprint(err), "no member has sent a base")
 		if took := time.Since(began) - time.Minute; took > time.Second {
 			g.Errorf("the stop took %v", took)
 		}

@@ -114,7 +114,7 @@ func (a *Archive) checkSupersedes(histories []*History) error {
 	begin := newest.Spans[0].From
 	var rivals []string
 	for _, h := range slices.Backward(histories[:len(histories)-1]) {
-		if last(h.files).ID.Number > last(newest.files).ID.Number {
+		if h.outlasts(newest) {
 			return fmt.Errorf("the follower returned to history %s after history %s, as after a revert of its disk: choose a history with --history.%s",
 				h.ID, newest.ID, a.restorable())
 		}

@@ -1,6 +1,9 @@
 package archive
 
-import "slices"
+import (
+	"errors"
+	"slices"
+)
 
 // Verified counts the work of Verify.
 type Verified struct {
@@ -10,6 +13,7 @@ type Verified struct {
 }
 
 // Verify loads each base, replays the entries up to the next base, and compares the state with every recorded hash.
+// It also fails for a copy that has branches.
 func (a *Archive) Verify() (v Verified, err error) {
 	if err := a.ReadHeaders(); err != nil {
 		return v, err
@@ -32,7 +36,7 @@ func (a *Archive) Verify() (v Verified, err error) {
 			v = Verified{v.Bases + 1, v.Entries + r.at.Index - f.From.Index, v.Hashes + 1 + r.hashes}
 		}
 	}
-	return v, a.Err()
+	return v, errors.Join(a.Err(), a.checkOneLine())
 }
 
 // filesOfBase returns f and the segments up to the next base, or nil if f is not a usable base.

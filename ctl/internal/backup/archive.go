@@ -52,8 +52,8 @@ func newArchiveVerify() *cobra.Command {
 		Long: `Verify every checksum, load every base, and replay all entries. The state is compared with
 each state hash that the members reported. The command needs as much memory as a member.
 
-An archive whose follower has stopped is still intact. With --max-age, the command exits with 1
-if the archive may lack a write that is older than that duration.`,
+The command exits with 1 for a copy that joins two branches or, with --max-age, if the archive
+may lack a write that is older than that duration.`,
 		Example: `  holdfast archive verify /var/backups/archive --max-age 15m`,
 		Args:    cli.ExactArgs(1),
 	}
@@ -104,7 +104,7 @@ several members, export the point once, and restore that file on every member.`,
 			return fmt.Errorf("%s already exists: choose another name", file)
 		}
 		a.SkipHashes = *skipHashes
-		restored, err := a.Restore(target)
+		restored, err := a.RestoreExactly(target, "--to-revision")
 		if err != nil {
 			return err
 		}

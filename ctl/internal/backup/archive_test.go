@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -277,7 +278,40 @@ func TestKVCommandsReachPastCompaction(t *testing.T) {
 	expectKV(t, "kv rollback /app/host --to 3 --archive "+f.dir+" --endpoints "+servertest.Start(t, 1).Addr(0), cli.ExitNo, "never followed")
 }
 
-func TestRollbackRefusesATimeAtWhichNoFollowerRan(t *testing.T) {
+// The member returns to a copy of its directory while no follower runs, and reuses revision 3. Compaction leaves no
+// trace in the keys, and the user may not follow the log.
+func TestRollbackRefusesAnAbandonedPoint(t *testing.T) {
+	f := startFollowed(t, 1)
+	data, copied := f.Config(0).DataDir, t.TempDir()
+	f.enableAuth()
+	alice := " --user alice:pw --timeout 60s --endpoints " + f.Addr(0)
+	expectRun(t, "put /app/k shared"+alice, 0)
+	f.follow("--user", "backup:pw")
+	f.await("2-2")
+	f.Stop(0)
+	must(0, os.CopyFS(copied, os.DirFS(data)))
+	f.Restart(0)
+	expectRun(t, "put /app/k abandoned"+alice, 0)
+	history := f.await("2-3")[0].History.ID
+	f.stop()
+	f.Stop(0)
+	must(0, errors.Join(os.RemoveAll(data), os.CopyFS(data, os.DirFS(copied))))
+	f.Restart(0)
+	expectRun(t, "put /app/k wanted"+alice, 0)
+	expectRun(t, "put /app/k mistake"+alice, 0)
+	expectRun(t, "compaction 4 --user root:pw --timeout 60s --endpoints "+f.Addr(0), 0)
+
+	from := alice + " --archive " + f.dir
+	expectKV(t, "kv rollback /app/k --to 3"+from, cli.ExitNo, "not in this cluster's history", "--history "+history)
+	expectKV(t, "kv diff /app/ --from 3"+from, cli.ExitNo, "not in this cluster's history")
+	expectRun(t, "get /app/k"+alice, 0, "mistake")
+	expectKV(t, "kv rollback /app/k --to 2"+from, 0)
+	expectRun(t, "get /app/k"+alice, 0, "shared")
+	expectKV(t, "kv rollback /app/k --to 3 --history "+history+from, 0)
+	expectRun(t, "get /app/k"+alice, 0, "abandoned")
+}
+
+func TestCommandsRefuseATimeAtWhichNoFollowerRan(t *testing.T) {
 	f := startFollowed(t, 1)
 	f.follow()
 	f.await("1-1")
@@ -289,11 +323,16 @@ func TestRollbackRefusesATimeAtWhichNoFollowerRan(t *testing.T) {
 		}
 		return nil
 	})
-	rollback := "kv rollback /app/ --prefix --to-time " + archive.TimeOf(time.Now()).String() + " --archive " + f.dir + " --endpoints " + f.Addr(0)
-	expectKV(t, rollback, cli.ExitNo, "pass --to 1 or a later revision")
+	now := " --to-time " + archive.TimeOf(time.Now()).String()
+	refuse := func() {
+		expectKV(t, "kv rollback /app/ --prefix --archive "+f.dir+" --endpoints "+f.Addr(0)+now, cli.ExitNo, "pass --to 1 or a later revision")
+		expectRun(t, "restore "+f.dir+" --data-dir "+t.TempDir()+now, cli.ExitNo, "pass --to-revision 1 or")
+		expectRun(t, "archive export "+f.dir+" "+filepath.Join(t.TempDir(), "point.db")+now, cli.ExitNo, "pass --to-revision 1 or")
+	}
+	refuse()
 	f.follow()
 	f.await("1-2")
-	expectKV(t, rollback, cli.ExitNo, "pass --to 1 or a later revision")
+	refuse()
 	expectRun(t, "get /app/good --endpoints "+f.Addr(0), 0, "v")
 }
 

@@ -55,7 +55,7 @@ func replayForRestore(cmd *cobra.Command, source string, target archive.Target, 
 		return nil, err
 	}
 	a.SkipHashes = o.Unchecked
-	restored, err := a.Restore(target)
+	restored, err := a.RestoreExactly(target, "--to-revision")
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package kv
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -41,13 +40,14 @@ func (f *archiveFlags) open(cmd *cobra.Command) (err error) {
 // read returns the keys of a selection at a target. If exact is set, read refuses a time whose revision is unknown.
 func (f *archiveFlags) read(keys keyspace.Selection, t archive.Target, exact bool) (entries []keyspace.Entry, at archive.Point, err error) {
 	t.History = f.history
-	restored, err := f.Restore(t)
+	var restored *archive.Restored
+	if exact {
+		restored, err = f.RestoreExactly(t, "--to")
+	} else {
+		restored, err = f.Restore(t)
+	}
 	if err != nil {
 		return nil, at, err
-	}
-	if exact && restored.MayBeEarly {
-		return nil, at, fmt.Errorf("the archive doesn't show which revision was current at %v, so the rollback could also undo earlier changes: find the revision with holdfast archive log, and pass --to %d or a later revision",
-			t.Time, restored.Revision)
 	}
 	index := keys.Index()
 	for _, scope := range keys.Ranges() {
@@ -79,24 +79,34 @@ func entryOf(kv mvcc.KeyValue) keyspace.Entry {
 }
 
 // liveHistory returns the ID of the archive's history that the cluster continues, or "". Unless the user has chosen a
-// history, it refuses a cluster that doesn't continue the history of from, whose keys may belong to another cluster.
+// history, it refuses a cluster that has never been at the point from, whose keys may belong to another cluster, or to
+// writes that a revert of the disks has undone.
 func (f *archiveFlags) liveHistory(ctx context.Context, s keyspace.Store, from archive.Point) (string, error) {
-	cluster, lineage, err := s.Identity(ctx)
+	live, err := s.Identity(ctx, from.Recorded.Index)
 	if err != nil {
 		return "", err
 	}
-	for _, span := range slices.Backward(f.Spans()) {
-		if span.From.Cluster == cluster && (lineage == 0 || span.From.Lineage == lineage) {
-			if f.history == "" && span.History.ID != from.History {
-				return "", fmt.Errorf("the point is in history %s, but this cluster continues history %s: see holdfast archive list, and add --history %[1]s to use the point anyway", from.History, span.History.ID)
-			}
-			return span.History.ID, nil
+	var history, doubt string
+	for _, span := range f.Spans() {
+		if span.From.Cluster == live.Cluster && (live.Lineage == 0 || span.From.Lineage == live.Lineage) {
+			history = span.History.ID
 		}
 	}
-	if f.history != "" {
-		return "", nil
+	switch {
+	case f.history != "":
+		return history, nil
+	case history == "":
+		doubt = fmt.Sprintf("the archive has never followed this cluster (ID %x, lineage %x): check --archive and --endpoints", live.Cluster, live.Lineage)
+	case history != from.History:
+		doubt = fmt.Sprintf("the point is in history %s, but this cluster continues history %s: see holdfast archive list", from.History, history)
+	case live.Stamp == 0 || from.Recorded.Stamp == 0:
+		doubt = fmt.Sprintf("the cluster can't confirm that the archive's revision %d is its own: check that no disk was reverted since %v", from.Revision, from.Time)
+	case live.Stamp != from.Recorded.Stamp:
+		doubt = fmt.Sprintf("the archive's revision %d is not in this cluster's history, as after a revert of the members' disks: choose an earlier point", from.Revision)
+	default:
+		return history, nil
 	}
-	return "", fmt.Errorf("the archive has never followed this cluster (ID %x, lineage %x): check --archive and --endpoints, or add --history %s to use the archive anyway", cluster, lineage, from.History)
+	return "", fmt.Errorf("%s; to use the point anyway, add --history %s", doubt, from.History)
 }
 
 // author says who made a change, and when.

@@ -53,5 +53,6 @@ func outgoingContext(ctx context.Context) context.Context {
 	if version := first(in, rpctypes.MetadataClientAPIVersionKey); version != "" {
 		out.Set(rpctypes.MetadataClientAPIVersionKey, version) // members count clients by version
 	}
+	out.Set(stampField, in.Get(stampField)...)
 	return metadata.NewOutgoingContext(ctx, out)
 }

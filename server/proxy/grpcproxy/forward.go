@@ -115,12 +115,13 @@ func passRequests(from grpc.ServerStream, to grpc.ClientStream, cancel func()) {
 // lineageHeader is api.LineageHeader, by which a client recognizes that a proxy and a member serve the same cluster.
 const lineageHeader = "holdfast-lineage"
 
+// stampField is api.StampField, by which a client recognizes that the cluster continues an archive.
+const stampField = "holdfast-stamp"
+
 // passLineage waits for the member's headers. If the call fails, passAnswers gets the error.
 func passLineage(from grpc.ClientStream, to grpc.ServerStream) {
 	header, _ := from.Header()
-	for _, lineage := range header.Get(lineageHeader) {
-		_ = to.SetHeader(metadata.Pairs(lineageHeader, lineage))
-	}
+	_ = to.SetHeader(metadata.MD{lineageHeader: header.Get(lineageHeader), stampField: header.Get(stampField)})
 }
 
 func passAnswers(from grpc.ClientStream, to grpc.ServerStream) error {

@@ -43,6 +43,12 @@ func TestStatusCarriesTheLineage(t *testing.T) {
 	if got, want := lineage(through), lineage(direct); got != want {
 		t.Errorf("got lineage %x, want %x", got, want)
 	}
+	var header metadata.MD
+	asking := metadata.AppendToOutgoingContext(testContext(t), api.StampField, "1000")
+	must(pb.NewMaintenanceClient(through.ActiveConnection()).Status(asking, &pb.StatusRequest{}, grpc.Header(&header)))(t)
+	if got := header.Get(api.StampField); len(got) != 1 || got[0] == "0" {
+		t.Errorf("got the stamps %q, want the leader's stamp", got)
+	}
 	namespaced := startProxy(t, direct.Endpoints()[0], func(c *Config) { c.Namespace = "app/" })
 	if got := lineage(connect(t, namespaced.Addr())); got != 0 {
 		t.Errorf("got lineage %x through a proxy with a namespace, want none", got)
