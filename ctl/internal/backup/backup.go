@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,9 +74,9 @@ Rotation never removes the last backup before a restore, a recovery or a loss of
 backup of another cluster. Delete those files when you no longer need them.
 
 The command is meant for cron: it prints one line and exits with 0 only after saving a valid
-backup. It exits with 69, and removes no backup, if no member with a quorum is reachable. It
-exits with 65 if the file is damaged, and with 1 if the backup was saved but its revision is
-lower than the previous backup's. "holdfast restore" restores a cluster from a backup.` + followHelp,
+backup. It exits with 65 if the file is damaged, and with 1 if the backup was saved but its
+revision is lower than the previous backup's, or the endpoints have different histories.
+"holdfast restore" restores a cluster from a backup.` + followHelp,
 		Example: `  holdfast backup /var/backups/holdfast
   holdfast backup --keep 48 --endpoints 10.0.0.1:2379,10.0.0.2:2379 /mnt/backups
   holdfast backup --follow /var/backups/archive --keep-for 14d`,
@@ -136,7 +137,7 @@ func (r *backupResult) warnings() (list []string) {
 			"keep %[1]s with the backups whenever you copy or move them, and delete the files that you no longer need",
 			backupIndexFile, strings.Join(r.Unindexed, ", ")))
 	}
-	return append(list, othersWarnings(r.History, r.ForeignEndpoints, r.NewerEndpoints)...)
+	return list
 }
 
 // restoreAdvice completes the warning about a backup from memory. It is empty if other data is known to be a better choice.
@@ -151,14 +152,9 @@ func (r *backupResult) restoreAdvice() string {
 }
 
 // problem returns the reason why a saved backup needs the operator's attention.
-func (r *backupResult) problem() (err error) {
-	if r.MayBeStale {
-		outcome := fmt.Sprintf("the backup was saved from %s, but", r.Endpoint)
-		if r.SourceRevision > 0 {
-			outcome = fmt.Sprintf("%s, at revision %d, is not ahead of the previous backup, and", r.Endpoint, r.SourceRevision)
-		}
-		err = cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("%s %s", outcome, staleText))
-	}
+func (r *backupResult) problem() error {
+	from := source{endpoint: r.Endpoint, history: r.History, revision: cmp.Or(r.SourceRevision, r.Revision), current: !r.MayBeStale}
+	err := (&savedSnapshot{source: from, foreign: r.ForeignEndpoints, newer: r.NewerEndpoints}).doubt()
 	if old := r.WentBackFrom; old != nil {
 		cause := "unless the cluster was restored on purpose, it has lost data; check the members' volumes and --endpoints"
 		if r.MayBeStale {
@@ -215,7 +211,7 @@ func backup(ctx context.Context, f *conn.ClientFlags, dir string, keep int) (r b
 
 // removeParts removes what interrupted backups have left. The directory is locked.
 func removeParts(dir string) error {
-	parts, err := filepath.Glob(filepath.Join(dir, backupPrefix+"*"+backupSuffix+".part"))
+	parts, err := filepath.Glob(filepath.Join(dir, backupPrefix+"*"+backupSuffix+partSuffix))
 	for _, part := range parts {
 		err = errors.Join(err, os.Remove(part))
 	}

@@ -146,7 +146,7 @@ func TestBackupFromMemory(t *testing.T) {
 		t.Cleanup(s.Stop)
 		return l.Addr().String()
 	}
-	if r, err := runBackup(t, t.TempDir(), serve(2, 3), healthy); err != nil || r.FromMemory {
+	if r, err := runBackup(t, t.TempDir(), serve(2, 3), healthy); r.Endpoint != healthy || r.FromMemory || r.MayBeStale {
 		t.Errorf("with a healthy member: %+v, %v", r, err)
 	}
 	if r, err := runBackup(t, t.TempDir(), serve(1, 3), serve(2, 3)); cli.ExitCode(err) != cli.ExitUnavailable || r.History != (conn.History{Cluster: "c", Lineage: "2"}) {
@@ -170,7 +170,7 @@ func TestBackupWarnsOfOtherHistory(t *testing.T) {
 	}
 	one := servertest.Start(t, 1).Addr(0)
 	other := servertest.Start(t, 1, func(c *server.Config) { c.InitialClusterToken = "other" }).Addr(0)
-	if r, err := runBackup(t, t.TempDir(), one, other); err != nil || !slices.Equal(r.ForeignEndpoints, []string{other}) || len(r.warnings()) != 1 {
+	if r, err := runBackup(t, t.TempDir(), one, other); cli.ExitCode(err) != cli.ExitNo || !slices.Equal(r.ForeignEndpoints, []string{other}) {
 		t.Errorf("two clusters: %+v, %v", r, err)
 	}
 }

@@ -43,30 +43,23 @@ is complete, verified and synced to disk.
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "saved %d bytes to %s\n", got.bytes, args[0])
-		return nil
+		fmt.Fprintf(cmd.OutOrStdout(), "saved %d bytes to %s\n", got.bytes, got.file)
+		return got.doubt()
 	})
 	return cmd
 }
 
-// connectAndExport saves a snapshot, and describes its source on standard error. A missing quorum is no error,
-// because the file may be a rescue.
-func connectAndExport(cmd *cobra.Command, f *conn.Flags, path string, replace bool) (exported, error) {
+// connectAndExport saves a snapshot, and names an unexpected source on standard error.
+func connectAndExport(cmd *cobra.Command, f *conn.Flags, path string, replace bool) (savedSnapshot, error) {
 	config, err := f.Config(cmd.Context())
 	if err != nil {
-		return exported{}, err
+		return savedSnapshot{}, err
 	}
 	saved, err := saveNewest(cmd.Context(), f, config, path, saveOptions{replace: replace, rescue: true})
-	if err != nil {
-		return exported{}, err
-	}
-	if !saved.current {
-		warn(cmd, fmt.Sprintf("the snapshot is from %s, at revision %d, and %s", saved.endpoint, saved.revision, staleText))
-	} else if saved.endpoint != config.Endpoints[0] { // the usual run stays silent, because cron mails any text
+	if err == nil && saved.endpoint != config.Endpoints[0] { // the usual run stays silent, because cron mails any text
 		fmt.Fprintln(cmd.ErrOrStderr(), "the snapshot is from", saved.endpoint)
 	}
-	warn(cmd, othersWarnings(saved.history, saved.foreign, saved.newer)...)
-	return saved.exported, nil
+	return saved, err
 }
 
 func warn(cmd *cobra.Command, warnings ...string) {
@@ -77,7 +70,21 @@ func warn(cmd *cobra.Command, warnings ...string) {
 
 // SaveSnapshot saves the snapshot of the client's only endpoint, as export does.
 func SaveSnapshot(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration) error {
-	_, err := export(ctx, c, path, timeout)
+	if _, err := export(ctx, c, path+partSuffix, timeout); err != nil {
+		return err
+	}
+	return renamePart(path+partSuffix, path)
+}
+
+// partSuffix marks a snapshot that is being received.
+const partSuffix = ".part"
+
+// renamePart leaves no part behind.
+func renamePart(part, path string) error {
+	err := durable.Rename(part, path)
+	if err != nil {
+		_ = os.Remove(part) // fails if only the sync of the new name has failed
+	}
 	return err
 }
 
@@ -88,9 +95,8 @@ type exported struct {
 	version string // the member's storage version, if reported
 }
 
-// export writes to path.part and renames that when it is complete. A snapshot may take
-// any time, but its next bytes only the timeout.
-func export(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration) (got exported, err error) {
+// export writes and syncs a temporary file, or leaves none. A snapshot may take any time, but its next bytes only the timeout.
+func export(ctx context.Context, c *clientv3.Client, part string, timeout time.Duration) (got exported, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
@@ -105,7 +111,6 @@ func export(ctx context.Context, c *clientv3.Client, path string, timeout time.D
 	if err != nil {
 		return got, clientv3.ContextError(ctx, err)
 	}
-	part := path + ".part"
 	file, err := durable.CreatePart(part, 0o600)
 	if err != nil {
 		return got, err
@@ -120,16 +125,12 @@ func export(ctx context.Context, c *clientv3.Client, path string, timeout time.D
 	if err == nil {
 		err = durable.Sync(file)
 	}
-	if err = errors.Join(err, file.Close()); err == nil {
-		err = durable.Rename(part, path)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return got, errors.Join(err, os.Remove(part))
 	}
-	if err != nil {
-		_ = os.Remove(part) // fails if only the sync of the new name has failed
-		return got, err
-	}
-	header, err := stream.Header()
+	header, _ := stream.Header() // the stream has ended without an error
 	got.lineage = api.LineageOf(header)
-	return got, err
+	return got, nil
 }
 
 // receiveSnapshot writes all chunks to file, and checks the SHA-256 at their end.

@@ -32,11 +32,11 @@ func newSnapshot() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(cmd.OutOrStdout(), "Snapshot saved at", args[0])
+		fmt.Fprintln(cmd.OutOrStdout(), "Snapshot saved at", got.file)
 		if got.version != "" {
 			fmt.Fprintln(cmd.OutOrStdout(), "Server version", got.version)
 		}
-		return nil
+		return got.doubt()
 	})
 	status := &cobra.Command{Use: "status FILE", Short: "Verify a snapshot, and print its hash, revision, keys and size", Args: cli.ExactArgs(1)}
 	format := status.Flags().StringP("write-out", "w", "simple", "output format: simple, table, json or fields")

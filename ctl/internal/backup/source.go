@@ -17,8 +17,8 @@ import (
 
 // sourceHelp describes saveNewest in the help of its commands.
 const sourceHelp = `The data comes from the first of --endpoints for which a quorum confirms that it has every
-acknowledged write. Without a quorum, the data comes from the member with the highest revision,
-and the command warns that writes may be missing.`
+acknowledged write. Without a quorum, the command saves the data of the member with the highest
+revision, replaces or removes no file, and exits with 69.`
 
 // source describes an endpoint from which a snapshot can be taken.
 type source struct {
@@ -33,6 +33,7 @@ type source struct {
 type savedSnapshot struct {
 	source
 	exported
+	file    string          // differs from the requested path if that has a file that must stay
 	foreign []string        // endpoints of another cluster or lineage
 	newer   []newerEndpoint // endpoints of the same history, which sent no snapshot
 }
@@ -44,7 +45,7 @@ type newerEndpoint struct {
 
 type saveOptions struct {
 	replace bool // a regular file at the path
-	rescue  bool // the command also succeeds without a quorum, so it waits only briefly for a quorum
+	rescue  bool // wait only briefly for a quorum
 }
 
 // saveNewest saves the newest data that the endpoints can send. It chooses the source for export, snapshot save and
@@ -63,16 +64,32 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 		if c == nil || failed != nil && !c.current && !c.reaches(failed.source) {
 			return savedSnapshot{}, s.failure()
 		}
-		got, err := export(c.session.Context, c.session.Client, path, f.Timeout)
+		got, err := export(c.session.Context, c.session.Client, path+partSuffix, f.Timeout)
 		if err == nil {
-			return s.describe(c, got), nil
+			saved := s.describe(c, got)
+			err = saved.publish(path)
+			return saved, err
 		}
-		if errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError)) { // no other source would help
+		if errors.As(err, new(*fs.PathError)) { // no other source would help
 			return savedSnapshot{}, err
 		}
 		c.err = c.session.Explain(err)
 		failed = cmp.Or(failed, c)
 	}
+}
+
+// publish gives the received file its name. A snapshot that may lack writes replaces no file. Its name then has the
+// revision, so that the runs of a long outage don't fill the disk.
+func (s *savedSnapshot) publish(path string) error {
+	s.file = path
+	doubt := s.doubt()
+	if doubt != nil && !isMissing(path) {
+		s.file = fmt.Sprintf("%s.rescue-%d", path, s.revision)
+		if !isMissing(s.file) {
+			return errors.Join(doubt, fmt.Errorf("%s and %s already exist, so no file was saved", path, s.file), os.Remove(path+partSuffix))
+		}
+	}
+	return renamePart(path+partSuffix, s.file)
 }
 
 // choose returns the first candidate that is current, or else the highest revision within the history of the first
@@ -137,19 +154,20 @@ func (s *survey) describe(chosen *candidate, got exported) savedSnapshot {
 	return saved
 }
 
-// staleText is the condition of a snapshot whose source was not current.
-const staleText = "no quorum confirmed that it has every acknowledged write: if other members are running, add them to --endpoints and repeat"
-
-// othersWarnings name the endpoints that have data that the file may lack.
-func othersWarnings(history conn.History, foreign []string, newer []newerEndpoint) (list []string) {
-	if len(foreign) > 0 {
-		list = append(list, fmt.Sprintf("the endpoints belong to different histories: this backup is of %s, and may lack the writes at %s; run holdfast status, and back up each side; "+
-			"if a member doesn't serve clients, stop it, and save its data with holdfast salvage DIR FILE",
-			history.Describe(), strings.Join(foreign, ", ")))
+// doubt returns an error if the snapshot may lack acknowledged writes. export, snapshot save and backup exit with it.
+func (s *savedSnapshot) doubt() (err error) {
+	if !s.current {
+		err = cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("no quorum confirmed that %s, at revision %d, has every acknowledged write: "+
+			"if other members are running, add them to --endpoints and repeat", s.endpoint, s.revision))
 	}
-	for _, n := range newer {
-		list = append(list, fmt.Sprintf("%s has newer data, at revision %d, but sent no snapshot: don't restore this file; keep that member's data, and run holdfast status",
+	if len(s.foreign) > 0 {
+		err = errors.Join(err, fmt.Errorf("the endpoints belong to different histories: the snapshot is of %s, and may lack the writes at %s; run holdfast status, and back up each side; "+
+			"if a member doesn't serve clients, stop it, and save its data with holdfast salvage DIR FILE",
+			s.history.Describe(), strings.Join(s.foreign, ", ")))
+	}
+	for _, n := range s.newer {
+		err = errors.Join(err, fmt.Errorf("%s has newer data, at revision %d, but sent no snapshot: don't restore this file; keep that member's data, and run holdfast status",
 			n.Endpoint, n.Revision))
 	}
-	return list
+	return err
 }

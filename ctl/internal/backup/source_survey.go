@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/api"
@@ -46,10 +47,11 @@ type candidate struct {
 	limit   time.Time     // of the wait for a quorum
 	ended   time.Time     // when the inspection ended
 	ready   bool          // await has seen the end of the inspection
+	learner bool
 	report  *reason.Report
 }
 
-// startSurvey shortens the wait for a quorum in a rescue, which also succeeds without a quorum.
+// startSurvey shortens the wait for a quorum in a rescue.
 func startSurvey(ctx context.Context, f *conn.Flags, config clientv3.Config, rescue bool) *survey {
 	s := &survey{inspected: make(chan *candidate, len(config.Endpoints)), timeout: f.Timeout, started: time.Now()}
 	ctx, s.cancel = context.WithCancel(ctx)
@@ -94,7 +96,7 @@ func (c *candidate) identify(ctx context.Context, f *conn.Flags, single clientv3
 		return f.ExplainRefusal(check.Explain(clientv3.ContextError(check.Context, err)))
 	}
 	c.history = conn.History{Cluster: strconv.FormatUint(status.Header.GetClusterId(), 16), Lineage: lineageID(api.LineageOf(header))}
-	c.revision = status.Header.GetRevision()
+	c.revision, c.learner = status.Header.GetRevision(), status.IsLearner
 	c.fromMemory = slices.ContainsFunc(status.Errors, func(e string) bool { return strings.HasPrefix(e, api.DataDirRemovedTag) })
 	return nil
 }
@@ -106,6 +108,11 @@ func (c *candidate) confirm(ctx context.Context) {
 	if c.fromMemory {
 		list, err := c.session.MemberList(ctx, clientv3.WithSerializable())
 		c.current = err == nil && len(list.Members) == 1 // nobody else can have acknowledged a write
+		return
+	}
+	if c.learner { // refuses linearizable reads
+		id, _ := keyspace.Store{Client: c.session.Client, Timeout: time.Until(c.limit)}.Identity(ctx, 0)
+		c.revision, c.current = max(c.revision, id.Revision), id.Confirmed
 		return
 	}
 	now, err := c.session.Get(ctx, "\x00") // linearizable

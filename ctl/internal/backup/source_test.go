@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -24,6 +25,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 	"github.com/holdfast-db/holdfast/server/servertest"
@@ -155,7 +157,7 @@ func TestChoiceOfSource(t *testing.T) {
 				if found.Revision != int64(members[c.want][2]-'0') || strings.Contains(all, endpoints[c.want]) == quiet {
 					t.Errorf("%s saved revision %d: %s", command, found.Revision, all)
 				}
-				if fails := command == "backup" && !confirmed; fails && cli.ExitCode(err) != cli.ExitUnavailable || !fails && err != nil {
+				if (err != nil) != (c.warnings != nil) || !confirmed && cli.ExitCode(err) != cli.ExitUnavailable {
 					t.Errorf("%s: %v", command, err)
 				}
 				for _, warning := range []string{stale, foreign, newer} {
@@ -171,6 +173,39 @@ func TestChoiceOfSource(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestDoubtfulSnapshotReplacesNoFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "s.db")
+	save := "snapshot save " + path + " --timeout=60s --endpoints="
+	expectRun(t, save+serveScripted(t, "Ax4:quorum"), 0)
+	expectRun(t, save+serveScripted(t, "Ax5:quorum"), 0)
+	stale := serveScripted(t, "Ax3")
+	expectRun(t, save+stale, cli.ExitUnavailable, "saved at "+path+".rescue-3")
+	expectRun(t, save+stale, cli.ExitUnavailable, "no file was saved")
+	expectRun(t, save+serveScripted(t, "Ay2:quorum")+","+stale, cli.ExitNo, "saved at "+path+".rescue-2")
+	got := map[string]int64{}
+	for _, file := range must(filepath.Glob(path + "*")) {
+		got[filepath.Base(file)] = must(interchange.Verify(file)).Revision
+	}
+	if want := map[string]int64{"s.db": 5, "s.db.rescue-3": 3, "s.db.rescue-2": 2}; !maps.Equal(got, want) {
+		t.Errorf("files and revisions %v, want %v", got, want)
+	}
+}
+
+func TestLearnerIsConfirmedOnlyWithAQuorum(t *testing.T) {
+	voter, dir := servertest.Start(t, 1), t.TempDir()
+	learner := servertest.Start(t, 1, func(c *server.Config) {
+		must(voter.Client().MemberAddAsLearner(t.Context(), []string{c.InitialAdvertisePeerURLs}))
+		c.Name, c.InitialClusterState = "learner", "existing"
+		c.InitialCluster = voter.Config(0).InitialCluster + ",learner=" + c.InitialAdvertisePeerURLs
+	})
+	must(voter.Client().Put(t.Context(), "k", "v"))
+	from := " --timeout=60s --endpoints=" + learner.Addr(0)
+	expectRun(t, "backup "+dir+from, 0, "saved revision 2")
+	expectRun(t, "snapshot save "+filepath.Join(dir, "s.db")+from, 0)
+	voter.Kill(0)
+	expectRun(t, "snapshot save "+filepath.Join(dir, "s.db")+from, cli.ExitUnavailable, "s.db.rescue-2")
 }
 
 func TestSilentEndpointsDontCostTheTimeout(t *testing.T) {
@@ -198,8 +233,8 @@ func TestSilentEndpointsDontCostTheTimeout(t *testing.T) {
 				path = files[0]
 			}
 			found, unsaved := interchange.Verify(path)
-			if err := errors.Join(err, unsaved); err != nil || found.Revision != 5 || took >= timeout {
-				t.Errorf("%v: revision %d after %v: %v\n%s", c, found.Revision, took, err, stderr)
+			if (err == nil) != strings.Contains(c.members, "quorum") || unsaved != nil || found.Revision != 5 || took >= timeout {
+				t.Errorf("%v: revision %d after %v: %v, %v\n%s", c, found.Revision, took, err, unsaved, stderr)
 			}
 		})
 	}
@@ -248,7 +283,7 @@ func TestRescueFromCutOffMember(t *testing.T) {
 			stdout, stderr, err := runWithStderr(append(args, endpoints, "--timeout=500ms", "-o=json")...)
 			_ = json.Unmarshal([]byte(stdout), &r) // export prints only text
 			text = fmt.Sprint(stderr, err)
-			return strings.Contains(text, staleText)
+			return strings.Contains(text, "no quorum confirmed")
 		})
 		return r, text
 	}
