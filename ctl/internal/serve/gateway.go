@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/url"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +14,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/cli/srv"
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/proxy/tcpproxy"
 )
@@ -99,12 +99,21 @@ func startProxy(debug bool) (ctx context.Context, log *slog.Logger, done func())
 }
 
 func (f *gatewayFlags) start(ctx context.Context, log *slog.Logger) error {
-	endpoints, err := f.find(ctx, log)
+	if f.retryDelay <= 0 {
+		return cli.ExitWith(cli.ExitConfig, errors.New("--retry-delay must be >0"))
+	}
+	discovered, err := f.discovery.LookUp(ctx, f.ca, log)
+	if err != nil {
+		return cli.ExitWith(cli.ExitConfig, fmt.Errorf("--discovery-srv: %w", err))
+	}
+	endpoints, err := f.choose(discovered)
 	if err != nil {
 		return cli.ExitWith(cli.ExitConfig, err)
 	}
-	if err := notItself(ctx, f.listen, endpoints); err != nil {
-		return cli.ExitWith(cli.ExitConfig, err)
+	for _, e := range endpoints {
+		if err := tcpproxy.RefuseOwnAddress(f.listen, e.Address); err != nil {
+			return cli.ExitWith(cli.ExitConfig, err)
+		}
 	}
 	if err := f.checkHealthPort(endpoints); err != nil {
 		return cli.ExitWith(cli.ExitConfig, err)
@@ -115,22 +124,15 @@ func (f *gatewayFlags) start(ctx context.Context, log *slog.Logger) error {
 	}
 	proxy := &tcpproxy.Proxy{Listener: l, Endpoints: endpoints, RetryDelay: f.retryDelay, HealthPort: f.healthPort, Log: log}
 	proxy.IgnoreHealth = f.ignoreHealth
+	proxy.VerifyEndpoint = srv.Verifier(discovered)
 	notifyReady(log) // connections that come before Run wait in the listener's backlog
 	err = proxy.Run(ctx)
 	log.Info("stopped the gateway", "address", f.listen)
 	return err
 }
 
-// find returns the endpoints from DNS, or those of --endpoints if no endpoint from
-// DNS proved itself.
-func (f *gatewayFlags) find(ctx context.Context, log *slog.Logger) (out []tcpproxy.Endpoint, err error) {
-	if f.retryDelay <= 0 {
-		return nil, errors.New("--retry-delay must be >0")
-	}
-	discovered, err := f.discovery.LookUp(ctx, f.ca, log)
-	if err != nil {
-		return nil, fmt.Errorf("--discovery-srv: %w", err)
-	}
+// choose returns the endpoints from DNS, or those of --endpoints if there are none.
+func (f *gatewayFlags) choose(discovered []srv.Endpoint) (out []tcpproxy.Endpoint, err error) {
 	for _, e := range discovered {
 		out = append(out, tcpproxy.Endpoint{Address: e.Host, Priority: e.Priority, Weight: e.Weight})
 	}
@@ -138,7 +140,7 @@ func (f *gatewayFlags) find(ctx context.Context, log *slog.Logger) (out []tcppro
 		return out, nil
 	}
 	for _, e := range f.endpoints {
-		address := hostOf(e)
+		address := clusterpin.Address(e)
 		if _, _, err := net.SplitHostPort(address); err != nil {
 			return nil, fmt.Errorf("error parsing endpoint %q: %w", e, err)
 		}
@@ -148,14 +150,6 @@ func (f *gatewayFlags) find(ctx context.Context, log *slog.Logger) (out []tcppro
 		return nil, errors.New("no endpoints found")
 	}
 	return out, nil
-}
-
-// hostOf returns host and port of an endpoint, with or without a scheme.
-func hostOf(endpoint string) string {
-	if u, err := url.Parse(endpoint); err == nil && u.Host != "" {
-		return u.Host
-	}
-	return endpoint
 }
 
 // checkHealthPort refuses a port at which one member's health would stand for another's.
@@ -170,29 +164,6 @@ func (f *gatewayFlags) checkHealthPort(endpoints []tcpproxy.Endpoint) error {
 			return fmt.Errorf("--health-port can't tell %s from %s, because they share a host; give each member its own address, or remove the flag", other, e.Address)
 		}
 		onHost[host] = e.Address
-	}
-	return nil
-}
-
-// notItself refuses an endpoint that is the gateway itself: each connection would
-// come back as another one. An endpoint that doesn't resolve yet is accepted.
-func notItself(ctx context.Context, listen string, endpoints []tcpproxy.Endpoint) error {
-	host, port, err := net.SplitHostPort(listen)
-	if err != nil {
-		return fmt.Errorf("failed to validate listen address: %s: %w", listen, err)
-	}
-	own, _ := net.DefaultResolver.LookupHost(ctx, host)
-	for _, e := range endpoints {
-		target, targetPort, err := net.SplitHostPort(e.Address)
-		if err != nil || targetPort != port {
-			continue
-		}
-		theirs, _ := net.DefaultResolver.LookupHost(ctx, target)
-		for _, address := range theirs {
-			if slices.Contains(own, address) {
-				return fmt.Errorf("SRV or endpoint (%s->%s) should not resolve to the gateway listen addr (%s)", e.Address, address, listen)
-			}
-		}
 	}
 	return nil
 }

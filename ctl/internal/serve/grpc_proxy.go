@@ -11,7 +11,10 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/cli/srv"
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 	"github.com/holdfast-db/holdfast/server/proxy/grpcproxy"
+	"github.com/holdfast-db/holdfast/server/proxy/tcpproxy"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
@@ -148,6 +151,12 @@ func (f *grpcProxyFlags) start(ctx context.Context, log *slog.Logger) error {
 		c.Endpoints = nil
 		for _, e := range discovered {
 			c.Endpoints = append(c.Endpoints, e.URL)
+		}
+	}
+	c.VerifyEndpoint = srv.Verifier(discovered)
+	for _, e := range c.Endpoints {
+		if err := tcpproxy.RefuseOwnAddress(c.ListenAddr, clusterpin.Address(e)); err != nil {
+			return cli.ExitWith(cli.ExitConfig, err)
 		}
 	}
 	if c.MembersFiles.InsecureSkipVerify {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/srv"
 )
 
 // Flags select a cluster, TLS settings and credentials. Each flag has a variable, HOLDFAST_NAME or etcdctl's
@@ -120,6 +122,7 @@ func (f *Flags) Discover(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
 	found, err := f.FromDNS.LookUp(ctx, f.TLS.CACert, slog.New(slog.DiscardHandler))
+	found = slices.DeleteFunc(found, func(e srv.Endpoint) bool { return e.Verify != nil })
 	if err == nil && len(found) == 0 {
 		err = errors.New("no discovered endpoint has a valid certificate for the domain")
 	}

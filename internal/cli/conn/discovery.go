@@ -22,7 +22,7 @@ func (f *DiscoveryFlags) Bind(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.insecure, "insecure-discovery", false, "accept endpoints from DNS without verifying their certificates")
 }
 
-// LookUp returns the verified endpoints from DNS, or none if no domain is set.
+// LookUp returns the endpoints from DNS, as srv.Lookup does, or none if no domain is set.
 func (f *DiscoveryFlags) LookUp(ctx context.Context, caFile string, log *slog.Logger) ([]srv.Endpoint, error) {
 	if f.Domain == "" {
 		return nil, nil

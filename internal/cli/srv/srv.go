@@ -11,12 +11,14 @@ package srv
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
@@ -48,10 +50,24 @@ type Endpoint struct {
 	URL              string // https://host:port or http://host:port
 	Host             string // host:port
 	Priority, Weight uint16
+	// Verify is nil unless the endpoint was down during the lookup. The endpoint must not be used until Verify succeeds.
+	Verify func(context.Context) error
 }
 
-// Lookup queries both services; one of them is enough. Endpoints that can't be
-// verified are left out, so the answer may be empty.
+// Verifier returns a function that calls the Verify of the endpoint at a host:port, if there is one.
+func Verifier(endpoints []Endpoint) func(ctx context.Context, host string) error {
+	return func(ctx context.Context, host string) error {
+		for _, e := range endpoints {
+			if e.Host == host && e.Verify != nil {
+				return e.Verify(ctx)
+			}
+		}
+		return nil
+	}
+}
+
+// Lookup queries both services; one of them is enough. Endpoints without TLS or with
+// a wrong certificate are left out, so the answer may be empty.
 func Lookup(ctx context.Context, q Query) ([]Endpoint, error) {
 	if q.Names == nil {
 		q.Names = net.DefaultResolver
@@ -87,7 +103,7 @@ func (q *Query) service(ctx context.Context, service, scheme string) (out []Endp
 	return out, nil
 }
 
-// keepProven returns the endpoints that have a certificate for the domain.
+// keepProven returns the endpoints that have a certificate for the domain, and those that are down.
 func (q *Query) keepProven(ctx context.Context, found []Endpoint) (out []Endpoint, err error) {
 	loader, err := tlsfiles.New(tlsfiles.Files{CA: q.CAFile}, tlsfiles.Options{Lenient: true, Log: q.Log})
 	if err != nil {
@@ -98,7 +114,10 @@ func (q *Query) keepProven(ctx context.Context, found []Endpoint) (out []Endpoin
 	for _, e := range found {
 		if err := prove(ctx, config, e); err != nil {
 			q.Log.Warn("failed to validate discovered endpoint", "srv-server", q.Domain, "endpoint", e.URL, "error", err.Error())
-			continue
+			if errors.Is(err, errNoTLS) || errors.As(err, new(*tls.CertificateVerificationError)) {
+				continue
+			}
+			e.Verify = proveLater(config, e)
 		}
 		out = append(out, e)
 	}
@@ -106,9 +125,26 @@ func (q *Query) keepProven(ctx context.Context, found []Endpoint) (out []Endpoin
 	return out, nil
 }
 
+// proveLater returns a function that repeats the proof until the proof has succeeded once.
+func proveLater(config *tls.Config, e Endpoint) func(context.Context) error {
+	var proven atomic.Bool
+	return func(ctx context.Context) error {
+		if proven.Load() {
+			return nil
+		}
+		if err := prove(ctx, config, e); err != nil {
+			return fmt.Errorf("the endpoint has not presented a certificate for %s: %w", config.ServerName, err)
+		}
+		proven.Store(true)
+		return nil
+	}
+}
+
+var errNoTLS = errors.New("the endpoint has no TLS, so it can't be verified (--insecure-discovery accepts it anyway)")
+
 func prove(ctx context.Context, config *tls.Config, e Endpoint) error {
 	if !strings.HasPrefix(e.URL, "https://") {
-		return fmt.Errorf("the endpoint has no TLS, so it can't be verified (--insecure-discovery accepts it anyway)")
+		return errNoTLS
 	}
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -77,6 +78,7 @@ func TestLookupKeepsProvenEndpoints(t *testing.T) {
 	if err := os.WriteFile(caFile, pair.Cert, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	var down atomic.Bool
 	port := func(host string) uint16 {
 		pair, err := ca.Issue(pki.Request{CommonName: "server", Hosts: []string{host}, Server: true, Valid: time.Hour}, time.Now())
 		if err != nil {
@@ -86,7 +88,7 @@ func TestLookupKeepsProvenEndpoints(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return serveTLS(t, cert)
+		return serveTLS(t, cert, &down)
 	}
 	good, bad := port("example.com"), port("example.org")
 	names := zone{
@@ -98,9 +100,22 @@ func TestLookupKeepsProvenEndpoints(t *testing.T) {
 	if diff := cmp.Diff(want, lookUp(t, Query{Domain: "example.com", CAFile: caFile, Names: names})); diff != "" {
 		t.Error(diff)
 	}
+
+	// Two members are down during the lookup.
+	down.Store(true)
+	found := lookUp(t, Query{Domain: "example.com", CAFile: caFile, Names: names})
+	verify := Verifier(found)
+	if len(found) != 2 || verify(t.Context(), host) == nil {
+		t.Fatalf("%d endpoints are kept, want 2 that fail the verification", len(found))
+	}
+	down.Store(false)
+	if own, other := verify(t.Context(), host), verify(t.Context(), found[1].Host); own != nil || other == nil {
+		t.Errorf("the domain's certificate: %v; another certificate: %v", own, other)
+	}
 }
 
-func serveTLS(t *testing.T, cert tls.Certificate) uint16 {
+// serveTLS closes each connection at once while down is set.
+func serveTLS(t *testing.T, cert tls.Certificate, down *atomic.Bool) uint16 {
 	t.Helper()
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{cert}})
 	if err != nil {
@@ -115,7 +130,9 @@ func serveTLS(t *testing.T, cert tls.Certificate) uint16 {
 			}
 			go func() {
 				defer conn.Close()
-				_ = conn.(*tls.Conn).Handshake() // the other side checks the certificate
+				if !down.Load() {
+					_ = conn.(*tls.Conn).Handshake() // the other side checks the certificate
+				}
 			}()
 		}
 	}()

@@ -1,6 +1,7 @@
 package grpcproxy
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -22,6 +23,8 @@ type Config struct {
 	// replaced with the cluster's member list; 0 disables this.
 	Endpoints []string
 	AutoSync  time.Duration
+	// VerifyEndpoint is optional. The proxy uses no HOST:PORT for which VerifyEndpoint fails.
+	VerifyEndpoint func(ctx context.Context, address string) error
 	// IgnoreHealth disables the checks of the members' health.
 	IgnoreHealth bool
 	// MembersTLS configures connections to members. If it is nil, each endpoint's scheme determines whether TLS is

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/holdfast-db/holdfast/internal/base/redial"
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 	"github.com/holdfast-db/holdfast/server/proxy/steering"
 )
 
@@ -25,6 +26,10 @@ const dialTimeout = 5 * time.Second
 // only the proxy's clients know whether a write is safe to repeat.
 func dialMembers(c *Config, secure func() *tls.Config, monitor *steering.Monitor) (*clientv3.Client, error) {
 	calls := memberCalls{monitor}
+	pin := &clusterpin.Pin{Verify: c.VerifyEndpoint, Report: func(message string) { c.Log.Warn(message) }}
+	pin.Ask = func(ctx context.Context, address string) (string, error) {
+		return clusterpin.AskOnce(ctx, address, memberTLS(c.Endpoints[0], secure))
+	}
 	config := clientv3.Config{
 		Endpoints: c.Endpoints, DialTimeout: dialTimeout, TLS: secure(), Logger: zap.NewNop(),
 		MaxCallSendMsgSize: c.SendBytesMax, MaxCallRecvMsgSize: c.RecvBytesMax,
@@ -32,7 +37,7 @@ func dialMembers(c *Config, secure func() *tls.Config, monitor *steering.Monitor
 		DialOptions: []grpc.DialOption{
 			grpc.WithUnaryInterceptor(calls.unary), grpc.WithStreamInterceptor(calls.stream),
 			grpc.WithDefaultCallOptions(sizes(c)...),
-			grpc.WithTransportCredentials(metered{memberCredentials(c.Endpoints[0], secure)}),
+			grpc.WithTransportCredentials(metered{pin.Credentials(memberCredentials(c.Endpoints[0], secure))}),
 			grpc.WithIdleTimeout(0), // new connections would take calls before their first check
 		},
 	}
@@ -45,21 +50,28 @@ func dialMembers(c *Config, secure func() *tls.Config, monitor *steering.Monitor
 		return nil, err
 	}
 	balancing.conn = client.ActiveConnection()
+	pin.Endpoints = client.Endpoints
 	client.ActiveConnection().Connect()
 	return client, nil
 }
 
-// memberCredentials chooses TLS or plaintext as etcd's client does: the first endpoint's scheme applies to all.
-func memberCredentials(first string, secure func() *tls.Config) credentials.TransportCredentials {
+// memberTLS chooses TLS, or nil for plaintext, as etcd's client does: the first endpoint's scheme applies to all.
+func memberTLS(first string, secure func() *tls.Config) *tls.Config {
 	first = strings.ToLower(first)
 	switch {
 	case strings.HasPrefix(first, "http://"):
-	case secure() != nil:
-		return redial.TLS(secure)
-	case strings.HasPrefix(first, "https://"), strings.HasPrefix(first, "unixs:"):
-		return credentials.NewTLS(nil) // trusts the system's CAs
+		return nil
+	case secure() == nil && (strings.HasPrefix(first, "https://") || strings.HasPrefix(first, "unixs:")):
+		return &tls.Config{MinVersion: tls.VersionTLS12} // trusts the system's CAs
 	}
-	return insecure.NewCredentials()
+	return secure()
+}
+
+func memberCredentials(first string, secure func() *tls.Config) credentials.TransportCredentials {
+	if memberTLS(first, secure) == nil {
+		return insecure.NewCredentials()
+	}
+	return redial.TLS(func() *tls.Config { return memberTLS(first, secure) })
 }
 
 // logOutages logs why no member is reachable, until ctx ends. A request that doesn't wait gets gRPC's last connection error.

@@ -69,7 +69,8 @@
 // another member. If the member is also hung or has no leader, a write fails with an unknown outcome.
 // A check shares its connection with the calls, so the connection's meter ([metered]) tells a large
 // transfer on a slow link from a hung member. Healthy members are checked only while the proxy has a
-// gRPC client ([clientConn]) or a call of its own ([memberCalls]).
+// gRPC client ([clientConn]) or a call of its own ([memberCalls]). Package clusterpin keeps the proxy
+// from connecting to another cluster's member.
 //
 // # Other services
 //

@@ -365,3 +365,16 @@ func TestFirstCallsAvoidSickMember(t *testing.T) {
 		t.Errorf("the sick member got %d calls", calls)
 	}
 }
+
+func TestOtherClusterGetsNoCalls(t *testing.T) {
+	t.Parallel()
+	own, other := servertest.Start(t, 1), servertest.Start(t, 1)
+	client, log := startLoggedProxy(t, own.Addr(0), other.Addr(0), strings.Replace(own.Addr(0), "127.0.0.1", "localhost", 1))
+	poll.Until(t, "the stranger to be logged", func() bool { return strings.Contains(log.String(), "not using "+other.Addr(0)) })
+	for range 6 {
+		must(client.Put(testContext(t), "k", "v"))(t)
+	}
+	if kvs := must(own.Client().Get(testContext(t), "k"))(t).Kvs; len(kvs) != 1 || kvs[0].Version != 6 {
+		t.Errorf("after six puts, the cluster has %v", kvs)
+	}
+}

@@ -24,6 +24,11 @@
 // no client is connected, healthy members are not checked, and the next connection waits for the
 // check of the member whose turn it is.
 //
+// # Other clusters
+//
+// Before the proxy forwards a connection, package clusterpin asks the endpoint for its cluster ID. A member of
+// another cluster counts as an endpoint that refuses connections, and as unhealthy.
+//
 // # Closing connections
 //
 // The two directions close independently: a half-close by one side is forwarded to the other side,
@@ -33,7 +38,7 @@
 //
 // etcd selects weighted endpoints at random, closes both directions when either closes, uses the
 // kernel's connect timeout, and refuses clients until the next probe once all endpoints are
-// inactive. It doesn't check the members' health.
+// inactive. It checks neither the members' health nor their cluster.
 //
 // # Limitations
 //

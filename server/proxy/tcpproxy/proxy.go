@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
 	"github.com/holdfast-db/holdfast/internal/base/socket"
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 	"github.com/holdfast-db/holdfast/server/proxy/steering"
 )
 
@@ -31,10 +33,13 @@ type Proxy struct {
 	HealthPort uint16        // port of /readyz on each endpoint's host; 0 for the endpoint's own port
 	// IgnoreHealth disables the checks of /readyz.
 	IgnoreHealth bool
-	Log          *slog.Logger
+	// VerifyEndpoint is optional. The proxy uses no address for which VerifyEndpoint fails.
+	VerifyEndpoint func(ctx context.Context, address string) error
+	Log            *slog.Logger
 
 	pool    *pool
 	monitor *steering.Monitor
+	pin     *clusterpin.Pin
 	dial    func(ctx context.Context, address string) (net.Conn, error) // nil: TCP; for tests
 
 	work sync.WaitGroup
@@ -46,7 +51,9 @@ type Proxy struct {
 func (p *Proxy) Run(ctx context.Context) error {
 	p.pool = newPool(p.Endpoints)
 	if p.dial == nil {
-		dialer := &net.Dialer{Timeout: dialTimeout}
+		dialer := &net.Dialer{Timeout: dialTimeout, Control: func(_, address string, _ syscall.RawConn) error {
+			return RefuseOwnAddress(p.Listener.Addr().String(), address) // a name can resolve differently after the start
+		}}
 		p.dial = func(ctx context.Context, address string) (net.Conn, error) {
 			return dialer.DialContext(ctx, "tcp", address)
 		}
@@ -59,6 +66,8 @@ func (p *Proxy) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	closed := context.AfterFunc(ctx, func() { p.Listener.Close() })
 	defer closed()
+	p.pin = &clusterpin.Pin{Endpoints: func() []string { return addresses }, Verify: p.VerifyEndpoint}
+	p.pin.Report = func(message string) { p.Log.Warn(message) }
 	p.followHealth(ctx)
 	err := p.accept(ctx)
 	stopped := ctx.Err() != nil
@@ -128,6 +137,7 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn) {
 		}
 	})
 	defer release()
+	defer context.AfterFunc(p.pin.Left(), func() { server.Close() })()
 	copyBothWays(client, server)
 }
 
@@ -153,7 +163,7 @@ func (p *Proxy) connect(ctx context.Context) (net.Conn, *member) {
 				return conn, ready
 			}
 		}
-		conn, err := p.dial(ctx, m.Address)
+		conn, err := p.dialMember(ctx, m)
 		if err == nil {
 			return conn, m
 		}
@@ -162,6 +172,19 @@ func (p *Proxy) connect(ctx context.Context) (net.Conn, *member) {
 		}
 	}
 	return nil, nil
+}
+
+// dialMember connects to an endpoint, unless the endpoint belongs to another cluster.
+func (p *Proxy) dialMember(ctx context.Context, m *member) (net.Conn, error) {
+	conn, err := p.dial(ctx, m.Address)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.pin.Check(ctx, m.Address); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
 }
 
 func (p *Proxy) setAside(ctx context.Context, m *member, err error) {
@@ -178,7 +201,7 @@ func (p *Proxy) lastResort(ctx context.Context, eligible func(*member) bool) (ne
 		if !eligible(m) {
 			continue
 		}
-		if conn, err := p.dial(ctx, m.Address); err == nil {
+		if conn, err := p.dialMember(ctx, m); err == nil {
 			p.restore(m)
 			return conn, m
 		}
@@ -192,7 +215,7 @@ func (p *Proxy) probe(ctx context.Context, m *member) {
 		if !p.pool.isAside(m) {
 			return
 		}
-		conn, err := p.dial(ctx, m.Address)
+		conn, err := p.dialMember(ctx, m)
 		if err == nil {
 			conn.Close()
 			p.restore(m)

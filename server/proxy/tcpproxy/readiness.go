@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/proxy/steering"
 )
@@ -28,6 +29,7 @@ const (
 // accepts no more connections.
 type readiness struct {
 	member    *member
+	pin       *clusterpin.Pin
 	address   string
 	transport *http.Transport
 	// schemes are tried in order, and the last one that worked is first. Initially TLS is first, because members log
@@ -41,11 +43,16 @@ type readiness struct {
 func (p *Proxy) followHealth(ctx context.Context) {
 	p.monitor = steering.NewMonitor(p.Log)
 	p.monitor.Off = p.IgnoreHealth
+	checks := map[string]*readiness{} // by endpoint
 	for _, m := range p.pool.members {
 		m.health = p.monitor.AddUnchecked(m.Address)
+		m.readiness = p.newReadiness(m)
+		checks[clusterpin.Address(m.Address)] = m.readiness
 	}
+	p.pin.Ask = func(ctx context.Context, address string) (string, error) { return checks[address].cluster(ctx) }
 	for _, m := range p.pool.members {
-		r := p.newReadiness(m)
+		r := m.readiness
+		p.work.Go(func() { _ = p.pin.Check(ctx, m.Address) }) // the first client may come only after a takeover
 		p.work.Go(func() {
 			defer r.transport.CloseIdleConnections()
 			m.health.Run(ctx, r.checkUnlessBusy, r)
@@ -59,7 +66,7 @@ func (p *Proxy) newReadiness(m *member) *readiness {
 	if err == nil && p.HealthPort != 0 {
 		address = net.JoinHostPort(host, strconv.Itoa(int(p.HealthPort)))
 	}
-	return &readiness{member: m, address: address, schemes: []string{"https", "http"}, transport: &http.Transport{
+	return &readiness{member: m, pin: p.pin, address: address, schemes: []string{"https", "http"}, transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			conn, err := p.dial(ctx, address)
 			if err != nil {
@@ -85,9 +92,32 @@ func (p *Proxy) dialFailure(ctx context.Context, m *member, cause error) error {
 	return fmt.Errorf("%w: %w", steering.ErrUnreachable, cause)
 }
 
+// cluster asks the member for its cluster ID, first with the scheme of the last response.
+func (r *readiness) cluster(ctx context.Context) (id string, err error) {
+	schemes := []string{"https", "http"}
+	if scheme := r.responded.Load(); scheme != nil && *scheme == "http" {
+		slices.Reverse(schemes)
+	}
+	for _, scheme := range schemes {
+		id, err = clusterpin.Ask(ctx, r.transport, scheme+"://"+r.address)
+		if err == nil {
+			r.responded.Store(&scheme)
+		}
+		if !errors.Is(err, clusterpin.ErrNoHTTP) {
+			break
+		}
+	}
+	return id, err
+}
+
 // checkUnlessBusy implements steering.Check. A check that times out behind a long command counts as late, and not as
 // failed, so the command's caller keeps its connection.
 func (r *readiness) checkUnlessBusy(ctx context.Context) error {
+	if r.pin.Excludes(r.member.Address) { // a stranger must not become a witness
+		if err := r.pin.Check(ctx, r.member.Address); err != nil {
+			return err
+		}
+	}
 	err := r.check(ctx)
 	if ctx.Err() != nil && r.busy.Load() {
 		return nil

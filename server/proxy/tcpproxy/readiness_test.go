@@ -22,12 +22,13 @@ import (
 // webMember serves /readyz, and its name on every other path.
 type webMember struct {
 	*httptest.Server
-	status atomic.Int64 // of /readyz; 0 for no response
-	checks atomic.Int64
-	etcd   atomic.Bool
-	busy   atomic.Bool // the member reports an entry to apply
-	queued atomic.Bool // requests for the report get no response
-	log    proc.Output
+	status  atomic.Int64 // of /readyz; 0 for no response
+	checks  atomic.Int64
+	etcd    atomic.Bool
+	busy    atomic.Bool // the member reports an entry to apply
+	queued  atomic.Bool // requests for the report get no response
+	log     proc.Output
+	cluster atomic.Int64 // the ID in the report; 0 for none
 }
 
 // startWebMember starts a ready member. secure is nil for plaintext.
@@ -50,6 +51,10 @@ func startWebMember(t *testing.T, name, address string, secure *tls.Config) *web
 		}
 		if r.URL.Path == "/conditions" && m.busy.Load() {
 			fmt.Fprint(w, `{"leader_id":"1","index":9,"applied":8}`)
+			return
+		}
+		if id := m.cluster.Load(); r.URL.Path == "/conditions" && id != 0 {
+			fmt.Fprintf(w, `{"name":%q,"cluster_id":"%x","serving":true}`, name, id)
 			return
 		}
 		if r.URL.Path != "/readyz" {
@@ -291,4 +296,28 @@ func TestRestartedMemberReplacesSickMember(t *testing.T) {
 	if got := nameAt(dial(t, p.address())); got != "a" {
 		t.Errorf("%q responded", got)
 	}
+}
+
+func TestClientsStayWithTheirCluster(t *testing.T) {
+	t.Parallel()
+	var members []*webMember
+	for _, name := range []string{"a", "b", "c"} {
+		m := startWebMember(t, name, "127.0.0.1:0", nil)
+		m.cluster.Store(1)
+		members = append(members, m)
+	}
+	p := startProxy(t, time.Minute, members[0].address(), members[1].address(), members[2].address())
+	open := func() net.Conn { return dial(t, p.address()) }
+	old := open()
+	nameAt(old)
+	members[2].cluster.Store(2)
+	if got := nextNames(open); len(got) != 4 || strings.Contains(got, "c") || !strings.Contains(p.log.String(), "belongs to cluster 2, not to 1") {
+		t.Errorf("%q responded after a takeover:\n%s", got, p.log)
+	}
+	members[0].cluster.Store(2)
+	members[1].cluster.Store(2)
+	if got := nextNames(open); len(got) != 4 {
+		t.Errorf("%q responded after a restore:\n%s", got, p.log)
+	}
+	poll.Until(t, "the connection to the old cluster to close", func() bool { return nameAt(old) == "" })
 }

@@ -1,0 +1,257 @@
+// Package clusterpin keeps a proxy or a long-running command with one cluster, although another cluster's member may
+// take over one of its addresses.
+//
+// An address changes its owner only between connections, so a [Pin] asks the endpoint for its cluster ID before each
+// new connection is used:
+//
+//   - The first ID is the ID that most of the responding endpoints report. In a tie, the earlier endpoint wins.
+//   - An endpoint with another ID is a stranger, and is not used.
+//   - A restore or a recovery changes the ID. The pin follows once a majority of all endpoints reports the new ID,
+//     and no endpoint reports the old ID. A sole endpoint is such a majority, and so is never asked.
+//   - An endpoint that can't be asked is judged by its last answer. Without an answer, it is used.
+//
+// The lineage is not compared, because a forced failover changes the lineage, and must not need a restart of each client.
+package clusterpin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
+)
+
+const (
+	askTimeout = 2 * time.Second
+	// firstSurveyTimeout is how long silent endpoints can delay the first connection.
+	firstSurveyTimeout = time.Second
+	pendingPause       = 100 * time.Millisecond
+	// refusalPause spares an endpoint that has only ever rejected the question, because members log each rejection.
+	refusalPause = time.Minute
+)
+
+// Pin is safe for concurrent use. Set its fields before the first call of a method. A nil Pin passes every Check.
+type Pin struct {
+	Endpoints func() []string
+	// Ask returns the cluster ID at a HOST:PORT, as the function Ask does.
+	Ask    func(ctx context.Context, address string) (string, error)
+	Report func(message string)
+	// Verify is optional. An address for which Verify fails is neither used nor asked.
+	Verify func(ctx context.Context, address string) error
+	// Former is the ID from an earlier run, or "". It is the first ID if any endpoint still reports it.
+	Former string
+
+	deciding sync.Mutex // held during a survey
+
+	mu      sync.Mutex
+	cluster string             // "" before the first answer
+	left    context.Context    // ends when cluster changes; nil while nobody waits
+	leave   context.CancelFunc // ends left
+	known   map[string]*endpoint
+}
+
+// endpoint is what a pin knows of one address.
+type endpoint struct {
+	turn    chan struct{} // a mutex for the next three fields, held during a question
+	askedAt time.Time     // when the last question ended
+	cluster string        // the last answer that had an ID
+	err     error         // of the last question
+
+	objection atomic.Pointer[error] // the result of the last completed check
+}
+
+func (p *Pin) endpoint(address string) *endpoint {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.known == nil {
+		p.known = map[string]*endpoint{}
+	}
+	if p.known[address] == nil {
+		p.known[address] = &endpoint{turn: make(chan struct{}, 1)}
+		p.known[address].objection.Store(new(error))
+	}
+	return p.known[address]
+}
+
+// Check returns an error if a new connection to an endpoint must not be used. An endpoint that is silent or still
+// starting after askTimeout counts as an endpoint that can't be asked.
+func (p *Pin) Check(ctx context.Context, endpoint string) error {
+	err := p.check(ctx, Address(endpoint))
+	if errors.Is(err, errPending) {
+		return nil
+	}
+	return err
+}
+
+func (p *Pin) check(ctx context.Context, address string) error {
+	if p == nil {
+		return nil
+	}
+	err := p.judge(ctx, address)
+	e := p.endpoint(address)
+	if errors.Is(err, errPending) || ctx.Err() != nil {
+		return cmp.Or(*e.objection.Load(), err)
+	}
+	if before := e.objection.Swap(&err); err != nil && *before == nil {
+		p.Report(fmt.Sprintf("not using %s: %v", address, err))
+	}
+	return err
+}
+
+// Excludes reports whether the endpoint has failed its last check.
+func (p *Pin) Excludes(endpoint string) bool {
+	return *p.endpoint(Address(endpoint)).objection.Load() != nil
+}
+
+// Left returns a context that ends when the pin next follows another ID. The open connections must then be closed,
+// because a member of the old cluster may only have been paused.
+func (p *Pin) Left() context.Context {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.left == nil {
+		p.left, p.leave = context.WithCancel(context.Background())
+	}
+	return p.left
+}
+
+func (p *Pin) judge(ctx context.Context, address string) error {
+	if err := p.verify(ctx, address); err != nil {
+		return err
+	}
+	if all := p.Endpoints(); len(all) == 1 && Address(all[0]) == address {
+		return nil
+	}
+	asking, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	id, err := p.ask(asking, address)
+	for errors.Is(err, errPending) && ctxtime.Sleep(asking, pendingPause) {
+		id, err = p.ask(asking, address)
+	}
+	if id != "" && id != p.current() {
+		if err == nil {
+			p.decide(ctx, id)
+		}
+		if own := p.current(); own != id {
+			return cmp.Or(ctx.Err(), fmt.Errorf("the endpoint belongs to cluster %s, not to %s: correct the endpoints; "+
+				"after a restore or recovery, stop the old members, and a restart of this process adopts the new ID", id, own))
+		}
+	}
+	if errors.Is(err, errPending) {
+		return err
+	}
+	return nil
+}
+
+func (p *Pin) verify(ctx context.Context, address string) error {
+	if p.Verify == nil {
+		return nil
+	}
+	return p.Verify(ctx, address)
+}
+
+func (p *Pin) current() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.cluster
+}
+
+// ask returns an address's last known ID, with an error if that ID is not fresh. Concurrent callers share one question.
+func (p *Pin) ask(ctx context.Context, address string) (string, error) {
+	began := time.Now()
+	e := p.endpoint(address)
+	select {
+	case e.turn <- struct{}{}:
+		defer func() { <-e.turn }()
+	case <-ctx.Done():
+		return "", errPending
+	}
+	spared := e.cluster == "" && errors.Is(e.err, errRejected) && time.Since(e.askedAt) < refusalPause
+	if !spared && !e.askedAt.After(began) {
+		id, err := p.Ask(ctx, address)
+		if err != nil && ctx.Err() != nil {
+			return e.cluster, errPending
+		}
+		e.cluster, e.err, e.askedAt = cmp.Or(id, e.cluster), err, time.Now()
+	}
+	return e.cluster, e.err
+}
+
+// decide chooses the first ID, or follows the ID that an endpoint has just reported if the rule allows that.
+func (p *Pin) decide(ctx context.Context, id string) {
+	p.deciding.Lock()
+	defer p.deciding.Unlock()
+	old := p.current()
+	if old == id {
+		return
+	}
+	former := cmp.Or(old, p.Former)
+	ids := p.survey(ctx, former)
+	switch {
+	case ctx.Err() != nil: // the survey is incomplete
+	case former != "" && slices.Contains(ids, former):
+		p.adopt(former)
+	case old == "":
+		p.adopt(slices.MaxFunc(append(ids, id), func(a, b string) int { return count(ids, a) - count(ids, b) }))
+	case count(ids, id) > len(p.Endpoints())/2:
+		p.adopt(id)
+		p.Report(fmt.Sprintf("following cluster %s, which most endpoints report; no endpoint reports cluster %s any more", id, old))
+	}
+}
+
+func (p *Pin) adopt(id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.cluster != "" && p.cluster != id && p.left != nil {
+		p.leave()
+		p.left = nil
+	}
+	p.cluster = id
+}
+
+// survey returns the IDs that the endpoints report now, in the order of the endpoints. It ends as soon as further
+// answers can't change the decision.
+func (p *Pin) survey(ctx context.Context, former string) []string {
+	timeout := askTimeout
+	if former == "" {
+		timeout = firstSurveyTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	endpoints := p.Endpoints()
+	ids := make([]string, len(endpoints))
+	var mu sync.Mutex
+	var work sync.WaitGroup
+	for i, e := range endpoints {
+		work.Go(func() {
+			if p.verify(ctx, Address(e)) != nil {
+				return
+			}
+			id, err := p.ask(ctx, Address(e))
+			if err != nil {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			ids[i] = id
+			if id == former || former == "" && count(ids, id) > len(ids)/2 {
+				cancel()
+			}
+		})
+	}
+	work.Wait()
+	return slices.DeleteFunc(ids, func(id string) bool { return id == "" })
+}
+
+func count(ids []string, id string) (n int) {
+	for _, other := range ids {
+		if other == id {
+			n++
+		}
+	}
+	return n
+}
