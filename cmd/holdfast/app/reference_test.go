@@ -51,6 +51,7 @@ ignored with a warning, so a caller can override a wrapper's default. An endpoin
 its address, under any name of the host, for a member other than the responding member.
 In an advertised client URL, ~0.0.0.0~ or ~[::]~ stands for the host of the member's peer URL. A loopback host counts there only if the responding endpoint is a loopback address or a Unix socket.
 A command that finds the members in the member list, such as ~status~, ~top~ or ~endpoint health --cluster~, dials that host too. It keeps a URL that leads to the member as advertised, as when all members run on this machine, and keeps all URLs if no peer host accepts a connection.
+If an advertised URL doesn't lead to its member, as behind published ports, the command uses the given endpoint that reports the member's ID.
 If no single cluster lists an unreachable last endpoint, the command uses only the last flag, and fails as with that flag alone.
 ~backup --follow~ repeats the check for the endpoints that it had to ignore for lack of a response. An endpoint that passes counts until the follower exits.
 One comma-separated list skips this check and its requests. ~status~, ~health~, ~doctor~, ~support~, and ~endpoint~ without ~--cluster~

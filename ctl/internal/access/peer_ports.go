@@ -11,14 +11,13 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // warnOpenPeerPorts names the members whose peer ports bypass authentication.
 func (c call) warnOpenPeerPorts(ctx context.Context, members []*pb.Member) {
 	endpoints := c.Endpoints() // this machine may be unable to reach the advertised URLs
-	for _, m := range conn.ResolveClientURLs(ctx, members, endpoints...) {
+	for _, m := range c.flags.ResolveClientURLs(ctx, members, endpoints...) {
 		endpoints = append(endpoints, m.ClientURLs...)
 	}
 	reports := make([]*reason.Report, len(endpoints))

@@ -155,10 +155,10 @@ func (r *memberStatus) judgeClusterAlarm(rows []memberStatus) bool {
 	return false
 }
 
-// hasMajority reports whether enough voters answer. One that was added and never started doesn't vote, one that is missing
+// hasMajority reports whether enough voters answer, to this command or to a member's linearizable read. One that was added and never started doesn't vote, one that is missing
 // since the cluster's beginning does, and the list shows no difference: then a leader that somebody knows is the proof.
 func hasMajority(rows []memberStatus) bool {
-	if voters(rows, true) >= voters(rows, false)/2+1 {
+	if voters(rows, true) >= voters(rows, false)/2+1 || slices.ContainsFunc(rows, func(r memberStatus) bool { return r.readPassed && !r.outsider }) {
 		return true
 	}
 	return someNeverStarted(rows) && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.leader != "" && !r.outsider })
@@ -228,11 +228,18 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 		r.State, r.Next = "waiting", "check the member's log for the cause"
 	case r.member == nil:
 		r.Next = "start the member, or correct --endpoints"
+	case quorum && slices.ContainsFunc(rows, r.linkedWith):
+		r.Next = "the member is connected to its peers, so it runs: add an address at which this machine reaches it to --endpoints, or correct its --advertise-client-urls"
 	case !quorum:
 		r.Next = "start the member: the cluster is unavailable without a quorum\nif too many machines or disks are lost: see holdfast recover --help"
 	default:
 		r.Next = fmt.Sprintf("start the member; if its machine or disk is lost: holdfast member replace %s", cli.Quoted(name))
 	}
+}
+
+// linkedWith reports whether another member has a direct connection to this member.
+func (r *memberStatus) linkedWith(other memberStatus) bool {
+	return !other.outsider && slices.ContainsFunc(other.Links, func(l reason.Link) bool { return l.Peer == r.ID && l.Path == "direct" })
 }
 
 func answered(r memberStatus) bool { return r.Role != unreachableRole }

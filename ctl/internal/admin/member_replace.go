@@ -122,13 +122,13 @@ func (r *replacement) prepare(ctx context.Context) (done bool, err error) {
 	} else {
 		r.say("address", "2. The cluster expects %s at %s, as before.", name, strings.Join(own.member.PeerURLs, ","))
 	}
-	var members []*pb.Member
-	for _, row := range rows {
-		if row.member != nil { // nil for an endpoint that no member advertises
-			members = append(members, row.member)
-		}
+	listing, cancel := context.WithTimeout(ctx, r.flags.Timeout)
+	defer cancel()
+	list, err := r.session.MemberList(listing) // the rows have the client URLs that this machine dials
+	if err != nil {
+		return false, r.session.Explain(err)
 	}
-	start := startOf(own.member, own.member.Name, members)
+	start := startOf(own.member, own.member.Name, list.Members)
 	r.say("start", "3. Start the member with an empty data directory, either with its previous settings, this address and --initial-cluster-state=existing, or with this command:\n\n%s\n", start)
 	return false, nil
 }

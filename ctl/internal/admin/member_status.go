@@ -56,6 +56,7 @@ type memberStatus struct {
 	outsider   bool         // the endpoint is not part of the listed cluster
 	leader     string       // ID, or ""
 	confirmed  bool         // a quorum confirmed leader after another leader was seen
+	readPassed bool         // a linearizable read has succeeded
 	reported   bool         // the endpoint sent a reason.Report
 	conditions []reason.Condition
 	alarms     []reason.Alarm // of all members

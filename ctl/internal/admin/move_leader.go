@@ -43,7 +43,7 @@ leadership will return to a voter with a higher --leader-priority.`,
 		}
 		var t transfer
 		err = f.WithConfig(cmd.Context(), config, func(ctx context.Context, c *clientv3.Client) error {
-			return explainChange(t.run(ctx, c, args[0]))
+			return explainChange(t.run(ctx, &f, c, args[0]))
 		})
 		if err != nil {
 			return err
@@ -65,12 +65,12 @@ type transfer struct {
 }
 
 // run moves the leadership to the member with the given name or ID.
-func (t *transfer) run(ctx context.Context, c *clientv3.Client, which string) error {
+func (t *transfer) run(ctx context.Context, f *conn.ClientFlags, c *clientv3.Client, which string) error {
 	list, err := c.MemberList(ctx)
 	if err != nil {
 		return err
 	}
-	list.Members = conn.ResolveClientURLs(ctx, list.Members, c.Endpoints()...)
+	list.Members = f.ResolveClientURLs(ctx, list.Members, c.Endpoints()...)
 	target, err := findMember(list.Members, which)
 	if err != nil {
 		return err

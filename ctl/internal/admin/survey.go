@@ -37,7 +37,7 @@ func (s surveyor) survey(ctx context.Context, known []*pb.Member) (rows []member
 	}
 	eachRow(rows, func(r *memberStatus) { s.ask(ctx, r) })
 	reference := chooseReference(rows)
-	reference.lists = conn.ResolveClientURLs(ctx, reference.lists, reference.Endpoint)
+	reference.lists = s.flags.ResolveClientURLs(ctx, reference.lists, reference.Endpoint)
 	if reference.lists == nil {
 		reference = memberStatus{lists: known}
 		for _, r := range rows {

@@ -32,6 +32,7 @@ func (s surveyor) checkReads(ctx context.Context, rows []memberStatus) {
 			return r.leader != "" && other.leader != "" && other.leader != r.leader && !r.foreignTo(other)
 		}
 		err := s.read(ctx, r)
+		r.readPassed = err == nil
 		if err == errReadUntested || err == nil && !slices.ContainsFunc(seen, rival) {
 			return
 		}

@@ -94,6 +94,9 @@ func writeError(err error) error {
 	return fmt.Errorf("%w: %w", ErrWrite, err)
 }
 
+// Cluster returns the cluster ID of the archive's newest history, or 0. Call Cluster before Run.
+func (f *Follower) Cluster() uint64 { return f.recorder.stored.Cluster }
+
 // Close unlocks the directory.
 func (f *Follower) Close() { f.recorder.release() }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -88,6 +89,10 @@ func (f *followFlags) run(cmd *cobra.Command, client *conn.Flags, dir string, ou
 		defer server.Close()
 		go server.Serve(listener)
 	}
+	if id := follower.Cluster(); id != 0 {
+		client.Pin.Former = strconv.FormatUint(id, 16)
+	}
+	client.Pin.Report = func(message string) { report(archive.Problem, message) }
 	endpoints := slices.Concat(config.Endpoints, client.Undecided())
 	return followExit(follower.Run(ctx, endpoints, feedDialer(ctx, client, config)))
 }

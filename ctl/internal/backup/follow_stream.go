@@ -40,6 +40,9 @@ func feedDialer(running context.Context, f *conn.Flags, config clientv3.Config) 
 		if err := f.Recheck(ctx, config, endpoint); err != nil {
 			return nil, explainFeedError(err)
 		}
+		if err := f.Pin.Check(ctx, endpoint); err != nil {
+			return nil, err
+		}
 		config.Endpoints = []string{endpoint}
 		return openFeed(ctx, f, config, sync.OnceFunc(func() { f.RecheckAll(running, config) }))
 	}

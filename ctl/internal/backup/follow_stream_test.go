@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -51,6 +52,29 @@ func TestStoppingFollowerChecksNoOtherEndpoint(t *testing.T) {
 		t.Error("a stopping follower checked the tunnel")
 	}
 	poll.Until(t, "a running follower to admit the tunnel", func() bool { return admitsTunnel(t.Context()) })
+}
+
+func TestFollowerStaysWithItsCluster(t *testing.T) {
+	own, other := servertest.Start(t, 1), servertest.Start(t, 1)
+	var flags conn.Flags
+	cmd := &cobra.Command{}
+	cmd.SetErr(io.Discard)
+	flags.Bind(cmd)
+	flags.Endpoints = own.Addr(0) + "," + other.Addr(0)
+	config, err := flags.Config(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	dial := feedDialer(t.Context(), &flags, config)
+	stream, err := dial(t.Context(), own.Addr(0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stream.Close()
+	own.Kill(0)
+	if _, err := dial(t.Context(), other.Addr(0)); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {
+		t.Errorf("during an outage, the other cluster's endpoint gives %v", err)
+	}
 }
 
 // startClosedTunnel returns a URL that forwards HTTP requests to a member once open is set.

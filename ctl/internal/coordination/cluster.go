@@ -66,7 +66,7 @@ func newCluster(ctx context.Context, f *conn.Flags, log io.Writer) (*cluster, er
 		MinConnectTimeout: config.DialTimeout,
 	}), grpc.WithChainUnaryInterceptor(c.noteRejection)}
 	for _, endpoint := range config.Endpoints {
-		c.members = append(c.members, &member{config: conn.Reloading(conn.ForEndpoint(config, endpoint)), turn: make(chan struct{}, 1)})
+		c.members = append(c.members, &member{config: f.Reloading(conn.ForEndpoint(config, endpoint)), turn: make(chan struct{}, 1)})
 	}
 	return c, nil
 }

@@ -87,6 +87,9 @@ func (s *survey) visit(ctx context.Context, endpoint string, member uint64) {
 }
 
 func (s *survey) ask(ctx context.Context, endpoint string, v *visit) error {
+	if err := s.Flags.Pin.Check(ctx, endpoint); err != nil {
+		return err
+	}
 	m, err := s.open(ctx, endpoint)
 	if err != nil {
 		return err
@@ -94,7 +97,7 @@ func (s *survey) ask(ctx context.Context, endpoint string, v *visit) error {
 	defer m.Close()
 	secure := conn.Transport(s.Config.TLS, []string{endpoint}) != nil
 	err = call(m, diagnosis.MembersMethod, struct{}{}, 0, func(members *[]diagnosis.Member) {
-		resolveClientURLs(ctx, *members, endpoint)
+		s.resolveClientURLs(ctx, *members, endpoint)
 		s.follow(ctx, v, *members, secure)
 	})
 	if err != nil || !v.asked {
@@ -111,12 +114,12 @@ func (s *survey) ask(ctx context.Context, endpoint string, v *visit) error {
 }
 
 // resolveClientURLs gives the members that endpoint has listed the client URLs that this machine should dial.
-func resolveClientURLs(ctx context.Context, members []diagnosis.Member, endpoint string) {
+func (s *survey) resolveClientURLs(ctx context.Context, members []diagnosis.Member, endpoint string) {
 	var list []*pb.Member
 	for _, m := range members {
-		list = append(list, &pb.Member{ClientURLs: m.ClientURLs, PeerURLs: m.PeerURLs})
+		list = append(list, &pb.Member{ID: m.ID, ClientURLs: m.ClientURLs, PeerURLs: m.PeerURLs})
 	}
-	for i, m := range conn.ResolveClientURLs(ctx, list, endpoint) {
+	for i, m := range s.Flags.ResolveClientURLs(ctx, list, endpoint) {
 		members[i].ClientURLs = m.ClientURLs
 	}
 }

@@ -79,6 +79,11 @@ func (f *endpointFlags) list(ctx context.Context) (endpoints []endpoint, err err
 			flags, config := f.Flags, config
 			flags.Endpoints, config.Endpoints = address, []string{address}
 			endpoints = append(endpoints, endpoint{address, func(do func(context.Context, *clientv3.Client) error) error {
+				if f.cluster { // an advertised URL may lead to another cluster on this machine
+					if err := f.Pin.Check(ctx, address); err != nil {
+						return err
+					}
+				}
 				return flags.WithConfig(ctx, config, do)
 			}})
 		}
@@ -92,7 +97,7 @@ func (f *endpointFlags) list(ctx context.Context) (endpoints []endpoint, err err
 		if err != nil {
 			return err
 		}
-		for _, m := range conn.ResolveClientURLs(ctx, list.Members, config.Endpoints...) {
+		for _, m := range f.ResolveClientURLs(ctx, list.Members, config.Endpoints...) {
 			add(m.ClientURLs)
 		}
 		return nil

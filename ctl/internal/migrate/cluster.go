@@ -90,7 +90,7 @@ func (s *step) connect(ctx context.Context, accept func(identity) error) (*clust
 	if err := accept(c.identity); err != nil {
 		return nil, err
 	}
-	missing := c.dial(ctx, s, conn.ResolveClientURLs(ctx, list.Members, s.config.Endpoints...))
+	missing := c.dial(ctx, s, s.flags.ResolveClientURLs(ctx, list.Members, s.config.Endpoints...))
 	if missing == nil {
 		return c, nil
 	}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/srv"
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 )
 
 // Flags select a cluster, TLS settings and credentials. Each flag has a variable, HOLDFAST_NAME or etcdctl's
@@ -39,6 +40,10 @@ type Flags struct {
 	earlier              int         // how many of the Members precede the last --endpoints, until Config has checked them
 	repeated             repetition  // set by that check
 	stderr               func() io.Writer
+
+	// Config sets these fields.
+	config clientv3.Config
+	Pin    *clusterpin.Pin // keeps a long-running command with its cluster
 
 	sendBytesMax, recvBytesMax int // 0: the client's defaults
 }
@@ -192,7 +197,9 @@ func (f *Flags) Config(ctx context.Context) (clientv3.Config, error) {
 	if err == nil && f.earlier > 0 {
 		f.dropOtherClusters(ctx, f.clientConfig(secure, user, password))
 	}
-	return f.clientConfig(secure, user, password), err
+	f.config = f.clientConfig(secure, user, password)
+	f.Pin = newPin(f.config, f.stderr)
+	return f.config, err
 }
 
 func (f *Flags) clientConfig(secure *tls.Config, user, password string) clientv3.Config {

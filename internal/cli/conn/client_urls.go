@@ -4,11 +4,13 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // A client URL with an unspecified host, as in http://0.0.0.0:2379, leads to the machine that dials the URL. That is
@@ -19,20 +21,78 @@ import (
 const acceptTimeout = time.Second
 
 // ResolveClientURLs returns the members with the client URLs that this machine should dial. One of the endpoints has
-// supplied the list. The URLs stay as advertised unless a peer host reaches a member that its advertised URL doesn't.
-func ResolveClientURLs(ctx context.Context, members []*pb.Member, endpoints ...string) []*pb.Member {
+// supplied the list. The URLs stay as advertised unless a peer host or a given endpoint reaches a member that its
+// advertised URL doesn't.
+func (f *Flags) ResolveClientURLs(ctx context.Context, members []*pb.Member, endpoints ...string) []*pb.Member {
 	local := sync.OnceValue(func() bool {
 		return !slices.ContainsFunc(endpoints, func(e string) bool { return !onThisMachine(e) })
 	})
-	return resolveClientURLs(ctx, members, local, accepts)
+	return f.atGivenEndpoints(ctx, resolveClientURLs(ctx, members, local, accepts))
+}
+
+// atGivenEndpoints matches the given endpoints to the members by ID, as is needed behind published ports. A member keeps
+// an advertised URL that leads to it, because the given endpoint may be a proxy, which next chooses another member.
+func (f *Flags) atGivenEndpoints(ctx context.Context, members []*pb.Member) []*pb.Member {
+	ctx, cancel := halfOfDeadline(ctx)
+	defer cancel()
+	matched := slices.Clone(members)
+	var mu sync.Mutex
+	var work sync.WaitGroup
+	for _, endpoint := range f.config.Endpoints {
+		isEndpoint := func(url string) bool { return slices.Equal(asWritten(url), asWritten(endpoint)) }
+		if slices.ContainsFunc(members, func(m *pb.Member) bool { return slices.ContainsFunc(m.ClientURLs, isEndpoint) }) {
+			continue // if another member responds there, status must show that their disks are swapped
+		}
+		work.Go(func() {
+			given := f.occupantAt(ctx, f.config, endpoint)
+			i := slices.IndexFunc(members, func(m *pb.Member) bool { return strconv.FormatUint(m.ID, 16) == given.member })
+			if i < 0 || len(members[i].ClientURLs) == 0 || f.leadsTo(ctx, members[i].ClientURLs[0], given) {
+				return
+			}
+			m := members[i]
+			mu.Lock()
+			defer mu.Unlock()
+			matched[i] = &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: []string{endpoint}, IsLearner: m.IsLearner}
+		})
+	}
+	work.Wait()
+	return matched
+}
+
+// occupant is the member at an address. Each ID is empty if it is unknown.
+type occupant struct {
+	History
+	member string
+}
+
+func (f *Flags) occupantAt(ctx context.Context, config clientv3.Config, endpoint string) (o occupant) {
+	ctx, cancel := context.WithTimeout(ctx, publicTimeout)
+	defer cancel()
+	o.History, o.member = f.historyAt(ctx, ForEndpoint(config, endpoint))
+	return o
+}
+
+// leadsTo reports whether an advertised URL accepts connections, and isn't known to lead to another member than wanted.
+// The URL may lead to another cluster, so it gets no credentials.
+func (f *Flags) leadsTo(ctx context.Context, url string, wanted occupant) bool {
+	if !accepts(ctx, url) {
+		return false
+	}
+	found := f.occupantAt(ctx, anonymous(f.config), url)
+	return !found.ForeignTo(wanted.History) && !Differ(found.member, wanted.member)
+}
+
+// halfOfDeadline limits checks, because a silent host must leave time for the command's own request.
+func halfOfDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, time.Until(deadline)/2)
+	}
+	return ctx, func() {}
 }
 
 func resolveClientURLs(ctx context.Context, members []*pb.Member, local func() bool, accepts func(context.Context, string) bool) []*pb.Member {
-	if deadline, ok := ctx.Deadline(); ok { // a silent host must leave time for the command's own request
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
-		defer cancel()
-	}
+	ctx, cancel := halfOfDeadline(ctx)
+	defer cancel()
 	resolved := slices.Clone(members)
 	helps := make([]bool, len(members))
 	var checks sync.WaitGroup
@@ -86,10 +146,11 @@ func sharesPort(members []*pb.Member, m *pb.Member, clientURL string) bool {
 	return slices.ContainsFunc(members, func(other *pb.Member) bool { return other != m && slices.ContainsFunc(other.ClientURLs, same) })
 }
 
-// accepts reports whether a URL's address accepts a TCP connection.
+// accepts reports whether a URL's address accepts a connection.
 func accepts(ctx context.Context, url string) bool {
 	dialer := net.Dialer{Timeout: acceptTimeout}
-	connection, err := dialer.DialContext(ctx, "tcp", asWritten(url)[0])
+	network, address := (&Diagnosis{Endpoint: url}).Address()
+	connection, err := dialer.DialContext(ctx, network, address)
 	if err != nil {
 		return false
 	}

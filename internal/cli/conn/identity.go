@@ -42,7 +42,7 @@ func (f *Flags) identifyAll(ctx context.Context, config clientv3.Config, earlier
 		}
 		single := ForEndpoint(config, endpoint)
 		work.Go(func() {
-			history := f.historyAt(asking, single)
+			history, _ := f.historyAt(asking, single)
 			if history.Cluster == "" {
 				return
 			}
@@ -56,20 +56,22 @@ func (f *Flags) identifyAll(ctx context.Context, config clientv3.Config, earlier
 	return found
 }
 
-// historyAt prefers the public report, which needs neither a password nor a quorum. The result is empty after a failure.
-func (f *Flags) historyAt(ctx context.Context, single clientv3.Config) (h History) {
+// historyAt prefers the public report, which needs neither a password nor a quorum. The results, of which member
+// is the ID in hexadecimal, are empty after a failure.
+func (f *Flags) historyAt(ctx context.Context, single clientv3.Config) (h History, member string) {
 	if report := f.FetchReport(ctx, single.TLS, single.Endpoints[0]); report != nil {
-		return HistoryOf(report)
+		return HistoryOf(report), report.Member
 	}
 	_ = f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) error {
 		var header metadata.MD
 		resp, err := pb.NewMaintenanceClient(cc).Status(ctx, &pb.StatusRequest{}, grpc.Header(&header))
 		if err == nil {
 			h = History{strconv.FormatUint(resp.Header.GetClusterId(), 16), strings.Join(header.Get("holdfast-lineage"), "")}
+			member = strconv.FormatUint(resp.Header.GetMemberId(), 16)
 		}
 		return err
 	})
-	return h
+	return h, member
 }
 
 func (f *Flags) membersAt(ctx context.Context, single clientv3.Config) (list *pb.MemberListResponse, err error) {
@@ -83,14 +85,17 @@ func (f *Flags) membersAt(ctx context.Context, single clientv3.Config) (list *pb
 // ask sends a request to one endpoint. The credentials may be meant for another cluster, so they are sent only after a refusal.
 func (f *Flags) ask(ctx context.Context, single clientv3.Config, request func(context.Context, *grpc.ClientConn) error) error {
 	send := func(ctx context.Context, c *clientv3.Client) error { return request(ctx, c.ActiveConnection()) }
-	anonymous := single
-	anonymous.Username = ""
-	anonymous.Password = ""
-	anonymous.Token = ""
-	err := f.WithConfig(ctx, anonymous, send)
+	err := f.WithConfig(ctx, anonymous(single), send)
 	switch status.Code(err) {
 	case codes.InvalidArgument, codes.PermissionDenied, codes.Unauthenticated:
 		return f.WithConfig(ctx, single, send)
 	}
 	return err
+}
+
+func anonymous(config clientv3.Config) clientv3.Config {
+	config.Username = ""
+	config.Password = ""
+	config.Token = ""
+	return config
 }

@@ -14,18 +14,36 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 )
 
-// Reloading returns a configuration whose client uses the current TLS files for each connection.
-// The client's Dial then ignores the scheme http.
-func Reloading(config clientv3.Config) clientv3.Config {
+// Reloading returns a configuration whose client uses the current TLS files for each connection, and stays with its
+// cluster. The client's Dial then ignores the scheme of its argument.
+func (f *Flags) Reloading(config clientv3.Config) clientv3.Config {
+	transport := insecure.NewCredentials()
 	if secure := Transport(config.TLS, config.Endpoints); secure != nil {
-		config.DialOptions = append(slices.Clip(config.DialOptions), redial.Credentials(func() *tls.Config { return Latest(secure) }))
+		transport = redial.TLS(func() *tls.Config { return Latest(secure) })
 	}
+	config.DialOptions = append(slices.Clip(config.DialOptions), grpc.WithTransportCredentials(f.Pin.Credentials(transport)))
 	return config
+}
+
+func newPin(config clientv3.Config, stderr func() io.Writer) *clusterpin.Pin {
+	return &clusterpin.Pin{
+		Endpoints: func() []string { return config.Endpoints },
+		Report:    func(message string) { fmt.Fprintf(stderr(), "holdfast: %s\n", cli.Visible(message)) },
+		Ask: func(ctx context.Context, address string) (string, error) {
+			endpoint := address
+			if i := slices.IndexFunc(config.Endpoints, func(e string) bool { return clusterpin.Address(e) == address }); i >= 0 {
+				endpoint = config.Endpoints[i]
+			}
+			return clusterpin.AskOnce(ctx, address, ForEndpoint(config, endpoint).TLS)
+		},
+	}
 }
 
 // NewOutageLog returns a reporter that writes to a command's standard error.
@@ -42,7 +60,7 @@ func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages
 	config.TLS = Latest(config.TLS)
 	check := f.CheckReloading(ctx, config)
 	noteResponse := func() { check.answered.Store(true) }
-	lasting := Reloading(config)
+	lasting := f.Reloading(config)
 	lasting.DialOptions = append(slices.Clip(lasting.DialOptions), afterUnaryResponse(noteResponse), afterStreamResponse(noteResponse))
 	s, err := f.openChecked(lasting, check)
 	if err == nil {
