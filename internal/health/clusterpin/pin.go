@@ -8,7 +8,7 @@
 //   - An endpoint with another ID is a stranger, and is not used.
 //   - A restore or a recovery changes the ID. The pin follows once a majority of all endpoints reports the new ID,
 //     and no endpoint reports the old ID. A sole endpoint is such a majority, and so is never asked.
-//   - An endpoint that can't be asked is judged by its last answer. Without an answer, it is used.
+//   - An endpoint that can't be asked is used, unless it is a stranger that has fallen silent.
 //
 // The lineage is not compared, because a forced failover changes the lineage, and must not need a restart of each client.
 package clusterpin
@@ -132,17 +132,16 @@ func (p *Pin) judge(ctx context.Context, address string) error {
 	for errors.Is(err, errPending) && ctxtime.Sleep(asking, pendingPause) {
 		id, err = p.ask(asking, address)
 	}
-	if id != "" && id != p.current() {
-		if err == nil {
-			p.decide(ctx, id)
-		}
-		if own := p.current(); own != id {
-			return cmp.Or(ctx.Err(), fmt.Errorf("the endpoint belongs to cluster %s, not to %s: correct the endpoints; "+
-				"after a restore or recovery, stop the old members, and a restart of this process adopts the new ID", id, own))
-		}
-	}
 	if errors.Is(err, errPending) {
 		return err
+	}
+	if err != nil || id == p.current() {
+		return nil
+	}
+	p.decide(ctx, id)
+	if own := p.current(); own != id {
+		return cmp.Or(ctx.Err(), fmt.Errorf("the endpoint belongs to cluster %s, not to %s: correct the endpoints; "+
+			"after a restore or recovery, stop the old members, and a restart of this process adopts the new ID", id, own))
 	}
 	return nil
 }
@@ -160,7 +159,7 @@ func (p *Pin) current() string {
 	return p.cluster
 }
 
-// ask returns an address's last known ID, with an error if that ID is not fresh. Concurrent callers share one question.
+// ask returns the ID at an address. After an error, the ID is out of date. Concurrent callers share one question.
 func (p *Pin) ask(ctx context.Context, address string) (string, error) {
 	began := time.Now()
 	e := p.endpoint(address)

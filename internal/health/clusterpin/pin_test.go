@@ -91,7 +91,7 @@ func TestRule(t *testing.T) {
 		"takeover in an outage":    {states: "AAA --B", want: "++x"},
 		"half is no majority":      {states: "AAAA --BB", want: "++xx"},
 		"restore":                  {states: "AAA --B BBB", want: "+++", follows: true},
-		"restore of two":           {states: "AAA -BB", want: "x++", follows: true},
+		"restore of two":           {states: "AAA -BB", want: "+++", follows: true},
 		"old member returns":       {states: "AAA ~BB ABB", want: "x++", follows: true},
 		"member replaces stranger": {states: "AAA AAB AAA", want: "+++"},
 		"stranger falls silent":    {states: "AAA AAB AA~", want: "++x"},
