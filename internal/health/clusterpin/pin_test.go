@@ -121,7 +121,8 @@ func TestRule(t *testing.T) {
 				if got != c.want || (left.Err() != nil) != c.follows || strings.Contains(log, "following cluster B") != c.follows {
 					t.Errorf("got %s, want %s; the connections end: %v\n%s", got, c.want, left.Err() != nil, log)
 				}
-				if used(t, p); strings.Join(w.log, "\n") != log || strings.Contains(got, "x") && !strings.Contains(log, "not using") {
+				used(t, p)
+				if strings.Join(w.log, "\n") != log || strings.Contains(got, "x") && !strings.Contains(log, "not using") {
 					t.Errorf("each excluded endpoint must be logged once: %q", w.log)
 				}
 			})
