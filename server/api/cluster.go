@@ -98,6 +98,12 @@ func (s *Service) changeMembers(ctx context.Context, m replica.MemberChange) ([]
 	if _, err := s.confirmAdmin(ctx); err != nil {
 		return nil, ToGRPC(err)
 	}
+	if m.Op == replica.RemoveMember {
+		// Check again: the wait for a quorum may have ended because the member to be removed has returned.
+		if err := s.checkMemberRemove(ctx, uint64(m.ID)); err != nil {
+			return nil, ToGRPC(err)
+		}
+	}
 	res, err := s.backend.ChangeMember(ctx, m)
 	if err == nil {
 		err = res.Err

@@ -143,6 +143,55 @@ func TestStrictReconfig(t *testing.T) {
 	}
 }
 
+// A joining member is listed as a voter, but can't replace the vote of a removed member: the removal would block its
+// promotion.
+func TestRemovalBesideJoiningMember(t *testing.T) {
+	const up, down = 6 * time.Second, 0
+	for name, tt := range map[string]struct {
+		ages   []time.Duration // of the members 1 (joining), 2 and 3
+		remove uint64
+		want   error
+	}{
+		"a running voter, another down": {[]time.Duration{up, up, down}, 2, rpctypes.ErrGRPCUnhealthy},
+		"itself, another down":          {[]time.Duration{up, up, down}, fakeMember, rpctypes.ErrGRPCUnhealthy},
+		"the voter that is down":        {[]time.Duration{up, up, down}, 3, nil},
+		"the joining member":            {[]time.Duration{up, up, down}, 1, nil},
+		"a voter, all running":          {[]time.Duration{up, up, up}, 2, nil},
+	} {
+		b := clusterOf(t, 4, 3, tt.ages...)
+		b.joiningPeer = 1
+		if _, err := NewService(b).MemberRemove(bg, &pb.MemberRemoveRequest{ID: tt.remove}); err != tt.want {
+			t.Errorf("removing %s: %v, want %v", name, err, tt.want)
+		}
+	}
+}
+
+// reconnectingBackend regains its quorum, through a new connection to a peer, while a request waits for that quorum.
+type reconnectingBackend struct {
+	*fakeBackend
+	peer uint64
+}
+
+func (b reconnectingBackend) View(ctx context.Context, linearizable bool) (*state.View, error) {
+	if linearizable {
+		b.connected[b.peer] = time.Millisecond
+	}
+	return b.fakeBackend.View(ctx, linearizable)
+}
+
+// A removal arrives while both peers are away, and then member 1 returns. The quorum now depends on member 1.
+func TestRemovalThatWaitsForQuorum(t *testing.T) {
+	for id, want := range map[uint64]error{1: rpctypes.ErrGRPCUnhealthy, 2: nil} {
+		b := reconnectingBackend{fakeBackend: clusterOf(t, 3, 3), peer: 1}
+		if _, err := NewService(b).MemberRemove(bg, &pb.MemberRemoveRequest{ID: id}); err != want {
+			t.Errorf("removing %d: %v, want %v", id, err, want)
+		}
+		if proposed := len(b.changes) > 0; proposed != (want == nil) {
+			t.Errorf("removing %d: proposed: %t", id, proposed)
+		}
+	}
+}
+
 // refusingLeader refuses every membership change.
 type refusingLeader struct {
 	*fakeBackend

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -36,7 +37,8 @@ type fakeBackend struct {
 
 	leaderless, learner bool
 	joining             bool
-	fail                error // answers every request
+	joiningPeer         raft.NodeID // a peer that is listed as a voter, but has no vote yet
+	fail                error       // answers every request
 	backup              Backup
 	changes             []replica.MemberChange
 	connected           map[uint64]time.Duration
@@ -228,6 +230,9 @@ func (b *fakeBackend) Status() Status {
 		st.Raft.Leader = 0
 	}
 	st.Raft.Config.Config.Members = []raft.Member{{ID: fakeMember, Voter: !b.joining, Joining: b.joining}}
+	if b.joiningPeer != 0 {
+		st.Raft.Config.Config.Members = slices.Insert(st.Raft.Config.Config.Members, 0, raft.Member{ID: b.joiningPeer, Joining: true})
+	}
 	st.Raft.Term, st.Alarms = fakeTerm, b.state.View().Alarms()
 	return st
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 // healthInterval is for how long a member must have been connected to count as
@@ -16,8 +17,8 @@ import (
 const healthInterval = 5 * time.Second
 
 // roster is the voters as the member that receives a change sees them. Its rules are etcd's, because scripts rely on
-// the refusals. The list can be outdated when the change is proposed, so the protection of the quorum rests on the
-// leader's check (replica.Config.StrictReconfig).
+// the refusals. The list can be outdated when the change is proposed, so the leader checks the change again
+// (replica.Config.StrictReconfig). A leader of release 0.10 doesn't, and relies on these rules alone.
 type roster struct {
 	voters    []state.Member
 	self      uint64
@@ -105,6 +106,16 @@ func (s *Service) checkMemberRemove(ctx context.Context, id uint64) error {
 		return nil
 	}
 	if !r.canSpareVoter() {
+		return replica.ErrUnhealthy
+	}
+	// A joining member can't replace the removed vote, because its promotion would wait for the removal to commit.
+	config := s.backend.Status().Raft.Config.Config
+	joining := func(id uint64) bool {
+		m, _ := config.Find(raft.NodeID(id))
+		return m.Joining
+	}
+	r.voters = slices.DeleteFunc(r.voters, func(m state.Member) bool { return joining(m.ID) })
+	if !joining(id) && !r.canSpareVoter() {
 		return replica.ErrUnhealthy
 	}
 	return nil
