@@ -232,6 +232,32 @@ func TestCertificateOfDeletedUserChangesNoLease(t *testing.T) {
 	}
 }
 
+// The alarm stops the writes of all users, so a caller that may not write must not raise it.
+func TestUnauthorizedWriteRaisesNoAlarm(t *testing.T) {
+	putOf := func(key string) guardedCall {
+		return guarded(pb.KV_Put_FullMethodName, (*Service).Put, &pb.PutRequest{Key: []byte(key)})
+	}
+	txn := guarded(pb.KV_Txn_FullMethodName, (*Service).Txn, &pb.TxnRequest{Failure: ops(put("k", ""))})
+	for name, c := range map[string]struct {
+		user string
+		call guardedCall
+		want error
+	}{
+		"a put without a login":     {"", putOf("b"), rpctypes.ErrGRPCUserEmpty},
+		"a put of a forbidden key":  {"bob", putOf("k"), rpctypes.ErrGRPCPermissionDenied},
+		"a forbidden transaction":   {"bob", txn, rpctypes.ErrGRPCPermissionDenied},
+		"a put of the caller's key": {"bob", putOf("b"), rpctypes.ErrGRPCNoSpace},
+		"a grant by a user":         {"bob", changesWithAuth()["grant a lease"], rpctypes.ErrGRPCNoSpace},
+	} {
+		s := newTester(t, func(b *fakeBackend) { b.limits.QuotaBytes = 1 })
+		s.authOn()
+		err := c.call(as(c.user), s.b)
+		if alarm := s.b.Head().NoSpace; err != c.want || alarm != (c.want == rpctypes.ErrGRPCNoSpace) {
+			t.Errorf("%s: %v, want %v; alarm: %t", name, err, c.want, alarm)
+		}
+	}
+}
+
 // Without a quorum, administration fails with an error that isn't final. Writes of keys and stale reads need no extra round.
 func TestCallsWithoutQuorum(t *testing.T) {
 	s := newTester(t)

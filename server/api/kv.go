@@ -141,7 +141,7 @@ func (s *Service) reserveForWrite(ctx context.Context, request any, body state.B
 
 // Put sets one key.
 func (s *Service) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	if err := s.checkQuota(ctx, putCost(r)); err != nil {
+	if err := s.checkQuota(ctx, putCost(r), func() state.Body { return putFromPB(r) }); err != nil {
 		return nil, err
 	}
 	if err := checkPut(r); err != nil {
@@ -172,7 +172,7 @@ func (s *Service) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*p
 
 // Txn runs a transaction. A read-only transaction runs on one view, and bypasses the log.
 func (s *Service) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	if err := s.checkQuota(ctx, txnCost(r)); err != nil {
+	if err := s.checkQuota(ctx, txnCost(r), func() state.Body { return txnFromPB(r) }); err != nil {
 		return nil, err
 	}
 	if err := checkTxn(r, s.limits.TxnOpsMax); err != nil {

@@ -23,7 +23,7 @@ func randomLeaseID() int64 { return 1<<60 + rand.Int64N(1<<62) }
 // LeaseGrant creates a lease. It chooses the ID and TTL before the proposal, so that applying the command is
 // deterministic.
 func (s *Service) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-	if err := s.checkQuota(ctx, leaseCostBytes); err != nil {
+	if err := s.checkQuota(ctx, leaseCostBytes, func() state.Body { return &state.LeaseGrantRequest{} }); err != nil {
 		return nil, err
 	}
 	ttl := max(r.TTL, s.limits.LeaseTTLMin)

@@ -28,7 +28,9 @@ const alarmTimeout = time.Second
 // compaction, revocation) cost nothing and aren't checked. As in etcd this is the
 // first check of all: a full store refuses a request before it looks at its fields.
 // A request that fits into the quota is then checked against memory.
-func (s *Service) checkQuota(ctx context.Context, cost int64) error {
+//
+// The alarm affects all users, so only a caller that may send the request's command raises it.
+func (s *Service) checkQuota(ctx context.Context, cost int64, command func() state.Body) error {
 	head := s.backend.Head()
 	if cost == 0 {
 		return nil
@@ -44,6 +46,9 @@ func (s *Service) checkQuota(ctx context.Context, cost int64) error {
 		return s.checkMemory(ctx, &head)
 	}
 	if !head.NoSpace || view != nil && !raised(view, state.AlarmNoSpace) {
+		if _, err := s.authorizeWrite(ctx, command()); err != nil {
+			return ToGRPC(err)
+		}
 		s.raiseNoSpace(ctx, head.Member)
 	}
 	return condition.NoSpaceAlarm.Err()
