@@ -53,3 +53,16 @@ func TestUnansweredRenewalTimesOut(t *testing.T) {
 		}
 	})
 }
+
+// The proxy hides a member's failure from a client that joins a shared stream, as it does from the other clients.
+func TestTokenCheckOutlastsMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &leaseMember{asked: make(chan int64, 10), reply: make(chan *pb.LeaseKeepAliveResponse, 2)}
+		u := &renewalUpstream{hub: &renewalHub{client: m}, caller: caller{token: "t"}, accepted: true}
+		m.reply <- nil
+		m.reply <- &pb.LeaseKeepAliveResponse{ID: 7, TTL: 100}
+		if err := u.checkToken(t.Context(), 7); err != nil || len(m.asked) != 2 {
+			t.Errorf("%v after %d attempts, want success after 2", err, len(m.asked))
+		}
+	})
+}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // renewalUpstream is the stream to a member that carries all renewals of one caller. It has at most one request per
@@ -50,8 +52,12 @@ func (u *renewalUpstream) checkToken(ctx context.Context, lease int64) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	_, err := u.renewOnce(ctx, lease)
-	return err
+	for pause := reconnectPauseMin; ; pause = min(2*pause, reconnectPauseMax) { // renewalTimeout ends the client's stream
+		_, err := u.renewOnce(ctx, lease)
+		if err == nil || !isTransient(err) || !ctxtime.Sleep(ctx, pause) {
+			return err
+		}
+	}
 }
 
 // renew requests a renewal of a lease on behalf of a client's stream.
