@@ -71,10 +71,10 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 		"user add :pw":              "name is empty",
 		"role grant r":              "grant-permission",
 
-		"del k -dry-run":                     "write two dashes",
-		"put k v -dryrun":                    "would be read as -d ryrun",
+		"del k -dry-run --help":              "write two dashes", // --help prevents a DNS query if the check fails
+		"put k v -dryrun --help":             "would be read as -d ryrun",
 		"backup s3://bucket/dir":             `"s3:" begins a URL`,
-		"backup --follow host:/dir":          `"host:" begins a URL`,
+		"backup host:/dir":                   `"host:" begins a URL`,
 		"snapshot save gs://bucket/a.db":     "begins a URL",
 		"migrate prepare s3://bucket/dir":    "begins a URL",
 		"support --file s3://bucket/a":       "begins a URL",
