@@ -24,7 +24,7 @@ func furtherExamples() (examples []example) {
 	lines := []string{
 		"holdfast local --nodes 1 --port $FREE_PORT",
 		"holdfast lock locks/a", "holdfast elect elections/a me", "holdfast get missing",
-		"holdfast put greeting -", "holdfast del --prefix /app/",
+		"holdfast put greeting -", "holdfast del --prefix /app/", "holdfast kv rollback --pattern '/app/*/db/' --to 41 --max-deletes 1",
 	}
 	for _, parent := range []string{"lock locks/a --kill-after 1s", "elect elections/a me --kill-after 1s", "watch config/pool"} {
 		for child := range strings.SplitSeq("job,busy,ask stdin,ask tty,ask silent,ask stty,ask polling,ask trapping", ",") {
@@ -85,7 +85,8 @@ var rules = []rule{
 	{pattern: `holdfast (kv history|du)`, traits: early},
 	{pattern: `holdfast (local|sim stories$|sim stories -o)`, traits: logs},
 	{pattern: `holdfast (doctor|get missing|user (add.* (ann|root)$|passwd))|(lock|elect).*(busy|daemon)|set-aside delete`, traits: fails},
-	{pattern: `put owner bob --if-revision 7`, traits: fails}, // the test's clusters have no such key, so the comparison fails
+	{pattern: `put owner bob --if-revision 7`, traits: fails},      // the test's clusters have no such key, so the comparison fails
+	{pattern: `kv rollback --pattern \S+ --to 41$`, traits: fails}, // deletes every matching key, which needs confirmation
 	{pattern: `backup --follow|status --watch|elect.*--listen|put b 2.*txn|register .*--ttl`, traits: ownMode},
 	{pattern: `\./ask|^holdfast txn`, traits: prompts},
 	{pattern: `^\./`, traits: ownScript},

@@ -17,6 +17,10 @@ var differences = []difference{{
 	`/(terminal.*|job-control)/holdfast status --watch`, `^out MEMBER was paused .*`, `^out MEMBER was paused .*`,
 	"A pause appears only on a busy machine, with any binary.",
 }, {
+	`kv rollback --pattern \S+ --to 41$`,
+	`^exit (0|signal: broken pipe)$|^out (exit_0|Revision N: 1 deletion|Deleted:|To undo:).*|^store lost key "/app/eu/db/host".*`, `^(out )?exit[ _]1$`,
+	"The rollback deletes every key that matches. The release recognized a likely mistake, and deleted the keys in a script anyway.",
+}, {
 	`holdfast config show`, `^out cors: "\*"`, `^out cors: ""`,
 	"With the old default, any web page could read and delete the keys.",
 }}
