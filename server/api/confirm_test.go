@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
 	"github.com/holdfast-db/holdfast/member/auth"
@@ -159,6 +160,11 @@ func TestReadIsAuthorizedAgainstItsView(t *testing.T) {
 		"members":          guarded(pb.Cluster_MemberList_FullMethodName, (*Service).MemberList, &pb.MemberListRequest{}),
 		"TTL":              guarded(pb.Lease_LeaseTimeToLive_FullMethodName, (*Service).LeaseTimeToLive, &pb.LeaseTimeToLiveRequest{ID: 1}),
 		"downgrade":        guarded(pb.Maintenance_Downgrade_FullMethodName, (*Service).Downgrade, &pb.DowngradeRequest{Action: pb.DowngradeRequest_CANCEL}),
+		"status with a stamp": func(ctx context.Context, b Backend) error {
+			md, _ := metadata.FromIncomingContext(ctx)
+			ctx = metadata.NewIncomingContext(ctx, metadata.Join(md, metadata.Pairs(StampField, "1")))
+			return guarded(pb.Maintenance_Status_FullMethodName, (*Service).Status, &pb.StatusRequest{})(ctx, b)
+		},
 		"snapshot": func(ctx context.Context, b Backend) error {
 			return NewGuard(b).Stream(nil, &silentStream{ctx: ctx}, &grpc.StreamServerInfo{FullMethod: pb.Maintenance_Snapshot_FullMethodName},
 				func(_ any, stream grpc.ServerStream) error {

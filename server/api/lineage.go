@@ -48,8 +48,8 @@ func (s *Service) confirm(ctx context.Context) error {
 	if err != nil {
 		return status.Errorf(codes.InvalidArgument, "%s is not a number: pass the index of a log entry", StampField)
 	}
-	if _, err := s.backend.View(ctx, true); err != nil {
-		return ToGRPC(err)
+	if _, err := s.authorizedView(ctx, true, checkLogin); err != nil {
+		return err
 	}
 	var stamp uint64
 	if stamps := s.backend.Status().Raft.Stamps.UpTo(raft.Index(index)); len(stamps) > 0 {
