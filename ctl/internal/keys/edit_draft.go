@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
 // draft is a value in a file for an editor. The file has a private directory, which also protects the editor's swap
@@ -81,6 +82,7 @@ func editorCommand(editor, file string) *exec.Cmd {
 // one job. The keyboard's signals are the editor's alone: some editors use Ctrl-C to cancel a command.
 func (d *draft) runEditor(cmd *cobra.Command, editor string) error {
 	child := editorCommand(editor, d.path)
+	child.Env = conn.WithoutSecrets(os.Environ())
 	child.Stdin = cmd.InOrStdin()
 	child.Stdout = cmd.OutOrStdout()
 	child.Stderr = cmd.ErrOrStderr()

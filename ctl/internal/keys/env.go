@@ -27,7 +27,7 @@ const envHelp = `Run COMMAND with the keys below each PREFIX as environment vari
 All keys are read at one revision. COMMAND then replaces this process, and sees no later change.
 
 Whoever can write below PREFIX controls COMMAND, because many variables make a program load
-code. COMMAND also inherits this environment, including any $HOLDFAST_PASSWORD.
+code. COMMAND also inherits this environment, except for the store's password or token.
 
 COMMAND doesn't start if a key has no valid name or a binary value, or if two keys have one
 name. Unless --override names the variable, a key can't replace an inherited variable, or set
@@ -90,9 +90,6 @@ func (f *envFlags) checkArgs(cmd *cobra.Command, args []string) error {
 func (f *envFlags) run(cmd *cobra.Command, args []string) error {
 	prefixes := args[:cmd.ArgsLenAtDash()]
 	words := args[cmd.ArgsLenAtDash():]
-	if _, err := exec.LookPath(words[0]); err != nil {
-		return cli.StartError(err)
-	}
 	f.ReserveInput()
 	config, err := f.Config(cmd.Context())
 	if err != nil {
@@ -104,8 +101,16 @@ func (f *envFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	for _, variable := range f.variables {
+		if path, ok := strings.CutPrefix(variable, "PATH="); ok {
+			_ = os.Setenv("PATH", path) // for the search of the program; fails only for binary data
+		}
+	}
+	if _, err := exec.LookPath(words[0]); err != nil {
+		return cli.StartError(err)
+	}
 	program := exec.Command(words[0], words[1:]...)
-	program.Env = append(os.Environ(), f.variables...)
+	program.Env = append(conn.WithoutSecrets(os.Environ()), f.variables...)
 	err = become(program)
 	if platform.Is(err, syscall.E2BIG) {
 		return cli.ExitWith(cli.ExitNotExecutable, fmt.Errorf("the variables (%s) exceed this system's limit, which on Linux is 128 KiB for one variable: move large values, such as that of %s (%s), out of the prefix",

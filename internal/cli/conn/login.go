@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -34,6 +35,16 @@ func (f *LoginFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.user, "user", "", "user to log in as, NAME[:PASSWORD]; prompts for a missing password ($HOLDFAST_USER)")
 	cmd.Flags().StringVar(&f.password, "password", "", "password for --user, which is then taken as the whole user name ($HOLDFAST_PASSWORD)")
 	cmd.Flags().StringVar(&f.token, "auth-jwt-token", "", "token to log in with instead of a password ($HOLDFAST_AUTH_JWT_TOKEN)")
+}
+
+// WithoutSecrets removes the variables with a password or a token from an environment, for a child that is no client of the store.
+func WithoutSecrets(environment []string) []string {
+	return slices.DeleteFunc(environment, func(entry string) bool {
+		name, value, _ := strings.Cut(entry, "=")
+		program, setting, _ := strings.Cut(strings.ToUpper(name), "_") // Windows ignores the case
+		secret := setting == "PASSWORD" || setting == "AUTH_JWT_TOKEN" || setting == "USER" && strings.Contains(value, ":")
+		return secret && (program == "HOLDFAST" || program == "ETCDCTL")
+	})
 }
 
 // resolve returns the name and password to log in with, "" for none. try checks a line that may be the password.
