@@ -74,8 +74,8 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 	if f.initial && f.revision != 0 {
 		return cli.ExitWith(cli.ExitUsage, errors.New("--initial starts at the current revision: omit --revision or --initial"))
 	}
-	if !f.prefix && strings.HasSuffix(args[0], "/") {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: watching only the key %s: for the keys below, pass --prefix\n", keyspace.Text(args[0]))
+	if !cmd.Flags().Changed("prefix") && strings.HasSuffix(args[0], "/") {
+		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s looks like a prefix: pass --prefix for the keys below, or --prefix=false for that key alone", keyspace.Text(args[0])))
 	}
 	advice := guard.WildcardAdvice(args[0], "watch --prefix %s")
 	if advice != "" && guard.IsTerminal(cmd.ErrOrStderr()) { // a script may mean the key as it is

@@ -101,7 +101,8 @@ func TestWatchWithRetryRunsAfterAnUndoneChange(t *testing.T) {
 }
 
 func TestWatchWithCommandSurvivesALostQuorum(t *testing.T) {
-	holdfast.Expect(t, "watch k --endpoints "+proc.UnusedAddress(t)+" -- true", cli.ExitUnavailable) // before the first run
+	holdfast.Expect(t, "watch k/ --endpoints "+proc.UnusedAddress(t)+" -- true", cli.ExitUsage, "pass --prefix")
+	holdfast.Expect(t, "watch k/ --prefix=false --endpoints "+proc.UnusedAddress(t)+" -- true", cli.ExitUnavailable) // before the first run
 
 	cluster := servertest.Start(t, 2)
 	c := cluster.Client(0)
