@@ -102,7 +102,6 @@ func TestNearMissesWork(t *testing.T) {
 		{"--timeout=1m user list -w json", `{"header":`},
 		{"member list -w table", "  PEER URLS  "},
 		{"put /env/A 1", "revision 4"},
-		{"elect /env --leader", "/env/A, which has no lease"},
 		{"kv export /env -o properties", "export the prefix /env/"},
 		{"put s3://key s3://value", "revision 5"},
 		{"backup ./s3://dir", "s3:"},

@@ -18,7 +18,7 @@ import (
 // election stores a value, and a contender for a lock stores none. Services that register under their lease IDs create
 // the same keys as candidates, so the page presents the kind "election" as either.
 //
-// "holdfast lock" stores a marked value, which identifies a lock even after --hold-for has moved the key to another lease.
+// "holdfast lock" stores a marked value, which identifies a lock whatever the key's lease is.
 //
 // The libraries for Python and Node create one key with a lease, and contenders retry without a queue. Only its name
 // distinguishes such a key from a service's registration, so only the folder that the Python libraries use counts.
@@ -85,6 +85,10 @@ func (l *lock) readQueue(ctx context.Context, c *session) error {
 	l.Count = r.Count
 	for _, kv := range r.Kvs {
 		k := leasedKeyOf(kv)
+		if k.Owner != "" && len(l.Queue) > 0 && kv.CreateRevision == r.Kvs[0].CreateRevision { // the second key of --hold-for
+			l.Count--
+			continue
+		}
 		l.Queue = append(l.Queue, k)
 		if len(kv.Value) > 0 && k.Owner == "" && lockOf(k.Key, nil, kv.Lease) == l.Name {
 			l.Kind = "election"

@@ -8,12 +8,14 @@
 //	renewal.go    renews a lease, and knows the earliest time at which the lease can expire
 //	queue.go      joins the queue, reads the position, and watches a key
 //	holder.go     acquires, holds and releases, for lock and elect
+//	campaign.go   joins an election, unless its name is shared
 //	wait.go       waits for the turn, and reports who holds the lock
 //	wrapper.go    starts the user's command, and passes signals on
 //	supervise.go  stops the user's command before the lease can expire
 //	leftovers.go  limits the wait for processes that outlive the command
 //	hold_for.go   keeps a lock after this process has exited
 //	register.go   keeps a leased key while a command runs
+//	seniority.go  tells which of two instances of register is newer
 package coordination
 
 import "github.com/spf13/cobra"

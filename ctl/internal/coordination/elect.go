@@ -3,6 +3,7 @@ package coordination
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 
@@ -19,7 +20,8 @@ const electHelp = `Campaign in the election NAME with VALUE, such as this machin
 COMMAND, and resign after COMMAND has exited. Without COMMAND, print the key and VALUE, and
 lead until Ctrl-C. COMMAND's variables and signals, and the exit codes, are those of
 "holdfast lock". The election is the same as that of "etcdctl elect", the Election
-service and Go's concurrency package.
+service and Go's concurrency package. The names a and a/b would share a queue, so elect exits
+with code 65 if a name above or below NAME has candidates.
 
 --kill-after applies only after a signal has asked elect to stop. If COMMAND exits by itself,
 its remaining processes get SIGTERM after a second, so that they don't delay the next leader.
@@ -84,18 +86,25 @@ func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen, vacan
 			last, vacant = nil, true                                  // a restore can bring the last leader back
 			return out.Print(map[string]bool{"vacant": true}, "\n\n") // a leader's lines are never empty
 		}
-		if leader == nil || last != nil && leader.CreateRevision == last.CreateRevision &&
+		if leader == nil || err != nil || last != nil && leader.CreateRevision == last.CreateRevision &&
 			bytes.Equal(leader.Key, last.Key) && bytes.Equal(leader.Value, last.Value) {
 			return err
 		}
 		last, vacant = leader, false
-		if leader.Lease == 0 {
-			fmt.Fprintln(cmd.ErrOrStderr(), "Warning: the leader is "+keyspace.Text(string(leader.Key))+unleasedAdvice)
+		if err := checkLeader(name, leader); err != nil {
+			return err
 		}
 		return printHolder(out, leader.Key, leader.Value, leader.CreateRevision, true)
 	}
 	read := getFirst(name+"/", clientv3.WithFirstCreate()...)
-	switch err := report(sendFirst(ctx, c, read)); {
+	first, err := sendFirst(ctx, c, read)
+	if err == nil {
+		limited, cancel := context.WithTimeout(ctx, f.Timeout)
+		defer cancel()
+		_, err = c.readElection(limited, name, 0)
+		err = f.NameTimeout(err)
+	}
+	switch err := report(first, err); {
 	case err != nil:
 		return err
 	case listen:

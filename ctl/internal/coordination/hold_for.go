@@ -9,31 +9,45 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
-// keepFor keeps the lock for remainder without this process, by moving the key to a lease that nobody renews. The key
-// keeps its create revision, and so its place at the head of the queue. keepFor gives up after --timeout.
-func (h *holder) keepFor(remainder time.Duration) error {
-	if remainder <= 0 {
-		return nil
-	}
-	end := time.Now().Add(remainder)
-	c := h.place.cluster
-	ctx, cancel := context.WithTimeout(context.Background(), h.Timeout)
-	defer cancel()
-	unrenewed, err := sendFirst(ctx, c, grant(cli.TTL((remainder-1)/time.Second+1)))
+// takeWithHold takes a free lock, and records --hold-for as a second key, on a lease that nobody renews. The hold thus
+// needs neither this process nor a later write. One transaction creates both keys, so that no waiter gets between them.
+func (h *holder) takeWithHold(ctx context.Context) (*place, error) {
+	owner := h.owner()
+	owner.HeldUntil = time.Now().Add(h.holdFor.Duration).UTC().Truncate(time.Second)
+	hold, err := send(ctx, h.cluster, grant(cli.TTL((h.holdFor.Duration-1)/time.Second+1)))
 	if err != nil {
+		return nil, err
+	}
+	h.holdLease.Store(hold)
+	p := newPlace(h.cluster, h.name, h.lease.id)
+	resp, err := send(ctx, h.cluster, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
+		return client.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(p.prefix), "=", 0).WithPrefix()).Then(
+			clientv3.OpPut(p.key, h.owner().Value(), clientv3.WithLease(h.lease.id)),
+			clientv3.OpPut(queueKey(h.name, hold.id), owner.Value(), clientv3.WithLease(hold.id)),
+		).Else(clientv3.OpGet(p.prefix, clientv3.WithFirstCreate()...)).Commit()
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.created = resp.Header.Revision
+	if !resp.Succeeded {
+		first := resp.Responses[0].GetResponseRange().Kvs[0]
+		if id := clientv3.LeaseID(first.Lease); id != h.lease.id && id != hold.id {
+			return nil, h.taken(position{first: first, ahead: first})
+		}
+		p.created = first.CreateRevision // an earlier attempt was applied
+	}
+	return p, nil
+}
+
+// release revokes the holder's lease. It also ends a hold whose command never started, or whose time is over: a change of
+// the cluster's leader, or its minimum TTL, prolongs a lease.
+func (h *holder) release() error {
+	if err := h.lease.revoke(h.cluster); err != nil {
 		return err
 	}
-	owner := h.owner()
-	owner.HeldUntil = end.UTC().Truncate(time.Second)
-	resp, err := send(ctx, c, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
-		return client.Txn(ctx).If(h.place.exists()).Then(clientv3.OpPut(h.place.key, owner.Value(), clientv3.WithLease(unrenewed.id))).Commit()
-	})
-	if err != nil { // the key may have moved, so the new lease stays
-		return h.NameTimeout(err)
-	}
-	if !resp.Succeeded {
-		_ = unrenewed.revoke(c) // the lease has no key, and expires anyway
-		return errKeyGone
+	if hold := h.holdLease.Load(); hold != nil && uptime() >= h.holdEnd {
+		return hold.revoke(h.cluster)
 	}
 	return nil
 }

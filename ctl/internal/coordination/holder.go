@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,13 +28,16 @@ type holder struct {
 	election                 bool
 	name, value              string
 
-	started   time.Time
-	out       *cli.Printer
-	cluster   *cluster
-	lease     *lease
-	place     *place
-	keepLease bool  // --hold-for failed to move the key, so the lease is left to expire
-	token     int64 // the fencing token
+	started time.Time
+	out     *cli.Printer
+	cluster *cluster
+	lease   *lease
+	place   *place
+	token   int64 // the fencing token
+
+	holdLease  atomic.Pointer[lease] // of the key of --hold-for
+	holdEnd    time.Duration         // a reading of uptime; 0 until the command has started
+	waitLogged bool
 }
 
 func (h *holder) bind(cmd *cobra.Command) {
@@ -88,10 +92,8 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 	}
 	h.catchSignals()
 	err = h.hold(cmd.Context(), c)
-	if !h.keepLease {
-		if err := h.lease.revoke(c); err != nil {
-			h.logf("can't revoke the lease, so the next holder waits until the lease expires: %v", err)
-		}
+	if err := h.release(); err != nil {
+		h.logf("can't revoke the lease, so the next holder waits until the lease expires: %v", err)
 	}
 	h.endIfInterrupted(err)
 	if cli.ExitCode(err) == exitLost { // ExplainRefusal would replace the code
@@ -141,11 +143,7 @@ func (h *holder) hold(ctx context.Context, c *cluster) error {
 func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCauseFunc) error {
 	limited, cancel := h.limitAcquisition(ctx)
 	defer cancel()
-	value := h.value
-	if !h.election {
-		value = h.owner().Value()
-	}
-	p, err := enqueue(limited, c, h.name, value, h.lease.id)
+	p, err := h.join(limited)
 	if err != nil {
 		return err
 	}
@@ -154,7 +152,7 @@ func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCau
 	if h.token, err = h.awaitTurn(limited); err != nil {
 		return err
 	}
-	if h.election {
+	if h.election && !isLockValue([]byte(h.value)) {
 		h.token = p.created // as in the Election service
 	}
 	for h.lease.last.Load().until(startBefore) <= 0 {
@@ -165,6 +163,17 @@ func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCau
 		}
 	}
 	return nil
+}
+
+// join creates this process's key.
+func (h *holder) join(ctx context.Context) (*place, error) {
+	switch {
+	case h.election:
+		return h.campaign(ctx)
+	case h.holdFor.Duration > 0:
+		return h.takeWithHold(ctx)
+	}
+	return enqueue(ctx, h.cluster, h.name, h.owner().Value(), h.lease.id)
 }
 
 // whyNoRenewal suggests a longer TTL unless an endpoint refuses the login, the TLS settings or the protocol, which no TTL outlasts.

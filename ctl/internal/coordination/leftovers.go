@@ -12,7 +12,8 @@ import (
 const (
 	leftoverGrace    = time.Second     // until the wait is reported, or a crashed leader's processes get SIGTERM
 	leftoverKill     = 2 * time.Second // from SIGTERM to SIGKILL
-	leftoverPoll     = 10 * time.Millisecond
+	leftoverPollMin  = 10 * time.Millisecond
+	leftoverPollMax  = 200 * time.Millisecond // a check can list all processes
 	leftoverNamesMax = 5
 )
 
@@ -39,7 +40,7 @@ func (s *supervisor) limitLeftovers() {
 	switch waited, limit := time.Since(s.exitedAt), s.leftoverLimit(); {
 	case !s.terminatedAt.IsZero():
 		if time.Since(s.terminatedAt) >= leftoverKill {
-			s.job.Signal(syscall.SIGKILL)
+			s.kill()
 		}
 	case limit > 0 && waited >= limit:
 		s.terminatedAt = time.Now()
@@ -47,12 +48,12 @@ func (s *supervisor) limitLeftovers() {
 		s.logf("the command has exited: stopping its remaining processes")
 	case waited >= leftoverGrace && !s.reported && s.loss == nil:
 		s.reported = true
-		go s.reportLeftovers(limit) // listing processes can block
+		go s.reportLeftovers(limit, s.endsDaemons()) // listing processes can block
 	}
 }
 
-func (s *supervisor) reportLeftovers(limit time.Duration) {
-	how, names := "without a limit", s.job.Processes()
+func (s *supervisor) reportLeftovers(limit time.Duration, daemons bool) {
+	how, names := "without a limit", s.job.Processes(daemons)
 	if limit > 0 {
 		how = fmt.Sprintf("up to %v (--kill-after)", limit)
 	}

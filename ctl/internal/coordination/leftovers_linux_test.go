@@ -1,6 +1,8 @@
 package coordination
 
 import (
+	"os"
+	"os/exec"
 	"syscall"
 	"testing"
 )
@@ -16,6 +18,31 @@ func TestLockWaitsForRemainingProcesses(t *testing.T) {
 	p.send("data\n")
 	p.prints("filtered-data")
 	p.exits(0)
+}
+
+func TestOnlyALocksDaemonOutlivesItsJob(t *testing.T) {
+	f := start(t, 1)
+	const echo = `sh -c 'read a <&8; echo "got $a"' &`
+	step, daemon := f.run("lock a", "exec 8<&0; timeout 1h "+echo), f.run("lock b", "exec 8<&0; setsid "+echo)
+	f.run("elect c v", "exec 8<&0; setsid "+echo).exits(exitLeftovers)
+	step.prints(`remaining processes: .*timeout \(\d+\)`)
+	daemon.exits(0)
+	for _, p := range []*process{step, daemon} {
+		p.send("data\n")
+		p.prints("got data")
+		p.exits(0)
+	}
+}
+
+// The shell's earlier child becomes a child of elect, but is no part of the job.
+func TestEarlierChildIsLeftAlone(t *testing.T) {
+	f := start(t, 1)
+	script := `exec 8<&0; setsid sh -c 'touch left; exec cat <&8' & until [ -e left ]; do sleep .1; done; exec "$0" elect e v -- true`
+	near, far := connection()
+	p := f.launch(exec.Command("sh", "-c", script, must(os.Executable())), near, far)
+	p.exits(0)
+	p.send("alive\n")
+	p.prints("alive")
 }
 
 func TestStoppedProcessesAreNoSuccess(t *testing.T) {

@@ -15,10 +15,10 @@ print the lock's key and hold the lock until Ctrl-C. The lock is the same as tha
 "etcdctl lock", the Lock service and Go's concurrency package.
 
 COMMAND gets the standard streams, signals, the lock's key in $ETCD_LOCK_KEY, and a fencing
-token in $ETCD_LOCK_REV. If the lease can't be renewed, COMMAND's process group gets SIGTERM
+token in $ETCD_LOCK_REV. If the lease can't be renewed, COMMAND's processes get SIGTERM
 after 70% of the TTL and SIGKILL after 90%, before the lease can expire. If the key is
-deleted or the lease is revoked, the group gets SIGKILL at once. A lock process that is
-killed or paused can't stop the group: see docs/uses/lock.md.
+deleted, the lease is revoked or lock is killed, they get SIGKILL at once. A paused lock
+process can't stop them: see docs/uses/lock.md.
 
 If COMMAND leaves processes behind, such as a filter of its output, the lock is held until
 they have exited. After --kill-after they get SIGTERM, and two seconds later SIGKILL.
@@ -54,7 +54,7 @@ func newLock() *cobra.Command {
 		}),
 	}
 	h.bind(cmd)
-	cmd.Flags().Var(&h.holdFor, "hold-for", "keep the lock at least this long after COMMAND's start, without delaying the exit; requires --no-wait")
+	cmd.Flags().Var(&h.holdFor, "hold-for", "keep the lock for this long after acquiring it, without delaying the exit; requires --no-wait")
 	cmd.Flags().BoolVar(&list, "list", false, "print the holder and the waiters instead of taking the lock")
 	return cmd
 }

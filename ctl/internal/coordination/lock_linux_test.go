@@ -25,6 +25,8 @@ const (
 	// orphan leaves a grandchild that ignores SIGTERM, and runs until the end of the test.
 	orphan   = `exec 8<&0; (trap '' TERM; cat <&8 &); `
 	stubborn = enter + orphan + `trap 'echo ignored TERM' TERM; cat <&8 & echo armed; wait; trap '' TERM; cat`
+	// strays starts a step in another process group, and a step in another session.
+	strays = `exec 8<&0; step='echo left; exec cat <&8'; timeout 1h sh -c "$step" & setsid sh -c "$step" & `
 )
 
 func (p *process) entersAlone() (key string, token int64) {
@@ -70,6 +72,24 @@ func TestCommandsNeverOverlap(t *testing.T) {
 		cut()
 		f.run("lock l --ttl 60", enter).entersAlone()
 	})
+	t.Run("silent member, and steps outside the group", func(t *testing.T) {
+		f := start(t, 1)
+		address, cut := f.proxy(0)
+		old := f.run("lock l --ttl 6 --endpoints "+address, enter+strays+"wait")
+		old.prints("(?s)left.*left")
+		cut()
+		f.run("lock l --ttl 60", enter).entersAlone()
+	})
+	for name, s := range map[string]syscall.Signal{"killed holder": syscall.SIGKILL, "terminated holder": syscall.SIGTERM} {
+		t.Run(name, func(t *testing.T) {
+			f := start(t, 1)
+			old := f.run("lock l --ttl 6 --kill-after 0", enter+strays+"cat <&8 & echo armed; wait")
+			old.prints("armed")
+			old.prints("(?s)left.*left")
+			old.signal(s)
+			f.run("lock l --ttl 60", enter).entersAlone()
+		})
+	}
 	t.Run("leftover process", func(t *testing.T) {
 		f := start(t, 1)
 		first := f.run("lock l --kill-after 0.1", enter+orphan+"exit 7")
@@ -171,6 +191,44 @@ func TestLockIsSharedWithTheRecipeAndTheService(t *testing.T) {
 		t.Errorf("tokens %d, %d and %d don't increase", held.Header.Revision, token, mutex.Header().Revision)
 	}
 	f.run("lock l --no-wait", enter).exits(exitBusy)
+}
+
+func TestTokenRisesAcrossLocksAndElections(t *testing.T) {
+	f := start(t, 1)
+	first := f.run("lock n", enter+"read line")
+	_, last := first.entersAlone()
+	var queue []*process
+	for _, command := range []string{"lock n", "elect n v"} {
+		queue = append(queue, f.run(command, enter))
+		queue[len(queue)-1].prints("waiting behind")
+	}
+	first.send("\n")
+	for _, p := range queue {
+		_, token := p.entersAlone()
+		if token <= last {
+			t.Errorf("%q: token %d follows token %d", p.Args[1:3], token, last)
+		}
+		last = token
+	}
+}
+
+func TestNestedElectionsAreRefused(t *testing.T) {
+	f := start(t, 1)
+	f.run("elect db/eu v", "").prints("\nv\n")
+	for _, args := range []string{"db v", "db --leader", "db --listen", "db/eu/west/1 v", "db/eu/west --leader"} {
+		p := f.run("elect "+args, "")
+		p.prints("the name db/eu is in use")
+		p.exits(cli.ExitData)
+	}
+	f.run("elect db/us v", "true").exits(0)
+	f.run("lock app", "").prints("app/")
+	f.run("elect app/web v", "true").exits(0)
+	f.run("lock jobs/a", "").prints("jobs/a/")
+	f.run("elect jobs --leader", "").exits(cli.ExitData)
+	must(f.Client().Put(t.Context(), "config/port", "80"))
+	p := f.run("elect config --leader", "")
+	p.prints("config/port, which has no lease")
+	p.exits(cli.ExitData)
 }
 
 func TestElectionIsSharedWithTheRecipe(t *testing.T) {

@@ -77,10 +77,15 @@ func (f fixture) run(args, script string) *process {
 	if script != "" {
 		cmd.Args = append(cmd.Args, "--", "sh", "-c", script)
 	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	near, far := connection()
+	return f.launch(cmd, near, far)
+}
+
+func connection() (near, far *os.File) {
 	ends := must(unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0))
 	must(0, unix.SetNonblock(ends[0], true)) // so that Close interrupts a read
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	return f.launch(cmd, os.NewFile(uintptr(ends[0]), "test"), os.NewFile(uintptr(ends[1]), "command"))
+	return os.NewFile(uintptr(ends[0]), "test"), os.NewFile(uintptr(ends[1]), "command")
 }
 
 // launch starts cmd with the far end of a connection as its standard streams.
@@ -88,7 +93,7 @@ func (f fixture) launch(cmd *exec.Cmd, near, far *os.File) *process {
 	defer far.Close()
 	p := &process{Cmd: cmd, t: f.t, input: near}
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = f.dir, far, far, far
-	cmd.Env = append(os.Environ(), programVariable+"="+must(os.Executable()), "ETCD_LOCK_KEY=outer",
+	cmd.Env = append(os.Environ(), programVariable+"="+must(os.Executable()),
 		"HOLDFAST_ENDPOINTS="+strings.Join(f.Endpoints(), ","), "HOLDFAST_COMMAND_TIMEOUT=1m")
 	must(0, cmd.Start())
 	go io.Copy(&p.output, near)

@@ -20,9 +20,15 @@ type place struct {
 	created     int64 // the key's create revision
 }
 
+func queueKey(name string, id clientv3.LeaseID) string { return fmt.Sprintf("%s/%x", name, id) }
+
+func newPlace(c *cluster, name string, id clientv3.LeaseID) *place {
+	return &place{cluster: c, prefix: name + "/", key: queueKey(name, id)}
+}
+
 // enqueue creates the key NAME/LEASE.
 func enqueue(ctx context.Context, c *cluster, name, value string, id clientv3.LeaseID) (*place, error) {
-	p := &place{cluster: c, prefix: name + "/", key: fmt.Sprintf("%s/%x", name, id)}
+	p := newPlace(c, name, id)
 	resp, err := send(ctx, c, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
 		return client.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(p.key), "=", 0)).
 			Then(clientv3.OpPut(p.key, value, clientv3.WithLease(id))).Else(clientv3.OpGet(p.key)).Commit()
@@ -35,6 +41,14 @@ func enqueue(ctx context.Context, c *cluster, name, value string, id clientv3.Le
 		p.created = resp.Responses[0].GetResponseRange().Kvs[0].CreateRevision
 	}
 	return p, nil
+}
+
+// leave deletes the key, but not a later key of the same name.
+func (p *place) leave(ctx context.Context) error {
+	_, err := send(ctx, p.cluster, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
+		return client.Txn(ctx).If(p.exists()).Then(clientv3.OpDelete(p.key)).Commit()
+	})
+	return err
 }
 
 // position is a place's view of the queue at a revision at which its key exists.
@@ -74,6 +88,18 @@ func (c *cluster) awaitDeletion(ctx context.Context, key string, created int64) 
 		current, err := send(ctx, c, getFirst(key))
 		return current.GetCreateRevision() != created, err
 	})
+}
+
+// get returns a request for a read.
+func get(key string, opts ...clientv3.OpOption) request[*clientv3.GetResponse] {
+	return func(ctx context.Context, client *clientv3.Client) (*clientv3.GetResponse, error) {
+		return client.Get(ctx, key, opts...)
+	}
+}
+
+// getQueue returns a request for the keys below a name, oldest first. Revision 0 is the current revision.
+func getQueue(name string, revision int64) request[*clientv3.GetResponse] {
+	return get(name+"/", clientv3.WithPrefix(), clientv3.WithRev(revision), clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortAscend))
 }
 
 // getFirst returns a request for the first key of a read, or nil.

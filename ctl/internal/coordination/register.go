@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -22,12 +24,12 @@ const registerHelp = `Register a service for discovery: set KEY to VALUE with a 
 lease after COMMAND has exited, which deletes the key. Without COMMAND, keep the key until Ctrl-C.
 
 If the key is deleted or expires, as after an outage, the key is written again. Unlike
-"holdfast lock", register never stops COMMAND. COMMAND gets the standard streams and signals.
+"holdfast lock", register never stops COMMAND. COMMAND gets the standard streams and signals,
+but not the store's password, unless COMMAND is holdfast.
 
 At its start, an instance replaces a key that has any other lease, such as an older instance's
-key. Later it writes only a missing key, and so undoes no edit and never overwrites or deletes
-a successor's key. Stop the older instance, which could otherwise get the key back after an
-outage. A key without a lease is never replaced. The user must be able to read and write KEY.
+key. Later it replaces only an older instance's key, and so undoes no edit. A key without a
+lease is never replaced. The user must be able to read and write KEY.
 
 Exit codes: that of COMMAND. Before COMMAND starts: 1 the registration was refused, 64 invalid
 command line, 69 the cluster is unavailable, 126 or 127 COMMAND can't start.`
@@ -44,6 +46,8 @@ type registration struct {
 	// While maintain runs, only its goroutine uses these fields.
 	lease    *lease           // nil between the end of a lease and the next grant
 	previous clientv3.LeaseID // has ended, but the cluster may not have deleted its key yet
+	start    int64            // the store's revision at the start; 0 if unknown
+	replaced clientv3.LeaseID // the key's lease before this process took the key
 	state    string           // the last report
 }
 
@@ -77,6 +81,9 @@ func (r *registration) run(cmd *cobra.Command, args []string) (err error) {
 		if err := r.findCommand(args[2:]); err != nil {
 			return err
 		}
+		if !isThisProgram(r.command.Path) { // as in "register ... -- holdfast env ...", which withholds the password itself
+			r.command.Env = conn.WithoutSecrets(os.Environ())
+		}
 	}
 	r.log = logpipe.New(cmd.ErrOrStderr(), nil)
 	r.cluster, err = newCluster(cmd.Context(), &r.Flags, r.log)
@@ -97,14 +104,25 @@ func (r *registration) run(cmd *cobra.Command, args []string) (err error) {
 	return r.ExplainRefusal(err)
 }
 
+func isThisProgram(path string) bool {
+	own, _ := os.Executable() // after an error, the files count as different
+	self, _ := os.Stat(own)
+	program, _ := os.Stat(path)
+	return os.SameFile(self, program)
+}
+
 var (
 	errTaken    = errors.New("another instance has the key")
 	errUnleased = errors.New("the key exists without a lease, and a registration would delete its value: delete the key, or use another key")
 )
 
 // enter makes the first attempt to register. A failure is final, because the flags may be wrong.
-func (r *registration) enter(ctx context.Context) (err error) {
-	r.lease, err = sendFirst(ctx, r.cluster, grant(r.ttl))
+func (r *registration) enter(ctx context.Context) error {
+	resp, err := sendFirst(ctx, r.cluster, get(r.key))
+	if err == nil {
+		r.start = resp.Header.Revision
+		r.lease, err = sendFirst(ctx, r.cluster, r.grant())
+	}
 	r.catchSignals()
 	if err == nil {
 		limited, cancel := context.WithTimeout(ctx, r.Timeout)
@@ -156,7 +174,7 @@ func (r *registration) maintain(ctx context.Context) {
 			continue
 		}
 		var err error
-		r.lease, err = send(ctx, r.cluster, grant(r.ttl))
+		r.lease, err = send(ctx, r.cluster, r.grant())
 		if err != nil && ctx.Err() == nil {
 			r.report(err)
 			ctxtime.Sleep(ctx, pollEvery)
@@ -190,19 +208,21 @@ func (r *registration) keep(ctx context.Context) {
 	}
 }
 
-// claim returns nil once the key has this process's lease. Only with takeOver does claim replace another instance's key.
+// claim returns nil once the key has this process's lease. Without takeOver, claim replaces only an older instance's key.
 // The write is a compare-and-swap, so a delayed copy of the request can't overwrite a successor.
 func (r *registration) claim(ctx context.Context, takeOver bool) error {
 	id := r.lease.id
 	for ; ; takeOver = false { // whoever writes the key during a takeover is no predecessor
-		current, err := send(ctx, r.cluster, getFirst(r.key))
+		current, err := r.read(ctx)
 		switch owner := clientv3.LeaseID(current.GetLease()); {
 		case err != nil, owner == id:
 			return err
 		case current == nil:
 		case owner == clientv3.NoLease:
 			return errUnleased
-		case owner != r.previous && !takeOver:
+		case takeOver:
+			r.replaced = owner
+		case !r.outranks(current):
 			return errTaken
 		}
 		resp, err := send(ctx, r.cluster, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
@@ -217,6 +237,21 @@ func (r *registration) claim(ctx context.Context, takeOver bool) error {
 			return nil
 		}
 	}
+}
+
+// read returns the key, or nil.
+func (r *registration) read(ctx context.Context) (*mvccpb.KeyValue, error) {
+	resp, err := send(ctx, r.cluster, get(r.key))
+	if err != nil {
+		return nil, err
+	}
+	if resp.Header.Revision < r.start { // a restore has lowered the revision, so a successor would seem older
+		r.start = 0
+	}
+	if len(resp.Kvs) == 0 {
+		return nil, nil
+	}
+	return resp.Kvs[0], nil
 }
 
 // report logs a change of the state: the reason why the service is not registered, or nil.

@@ -1,6 +1,8 @@
 package coordination
 
 import (
+	"fmt"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -87,6 +89,64 @@ func TestOldInstanceLeavesItsSuccessorAlone(t *testing.T) {
 	if kv := f.registered(c); kv.GetModRevision() != written {
 		t.Errorf("after the old instance's exit, the successor's key is %v", kv)
 	}
+}
+
+// The instances never hold the key one directly after the other, and each gets a new lease.
+func TestNewerInstanceRegainsItsKey(t *testing.T) {
+	f := start(t, 1)
+	c := f.Client()
+	suspend := func(p *process) {
+		p.prints("serving")
+		p.signal(syscall.SIGSTOP)
+		poll.Until(t, "the stop", func() bool {
+			return strings.Contains(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Process.Pid)))), ") T ")
+		})
+		must(c.Revoke(t.Context(), clientv3.LeaseID(f.registered(c).Lease)))
+	}
+	old := f.run("register k old --ttl 1h", service)
+	suspend(old)
+	next := f.run("register k next --ttl 1h", service)
+	suspend(next)
+	old.signal(syscall.SIGCONT)
+	f.awaitValue(c, "old")
+	next.signal(syscall.SIGCONT)
+	old.prints("another instance has the key")
+	f.awaitValue(c, "next")
+}
+
+func TestReplacedClientFillsOnlyAVacancy(t *testing.T) {
+	f := start(t, 1)
+	c, ctx := f.Client(), t.Context()
+	client := clientv3.OpPut("k", "client", clientv3.WithLease(must(c.Grant(ctx, 3600)).ID))
+	must(c.Do(ctx, client))
+	p := f.run("register k v --ttl 1h", service)
+	p.prints("serving")
+	poll.Until(t, "a vacancy that the client fills", func() bool {
+		must(c.Delete(ctx, "k"))
+		return must(c.Txn(ctx).If(clientv3.Compare(clientv3.Version("k"), "=", 0)).Then(client).Commit()).Succeeded
+	})
+	f.awaitValue(c, "v")
+	must(c.Do(ctx, client))
+	p.prints("another instance has the key")
+}
+
+func TestReloadSparesTheWorkers(t *testing.T) {
+	f := start(t, 1)
+	const worker = `exec 8<&0; cat <&8 & `
+	for _, command := range []string{"register k v", "elect e v"} {
+		p := f.run(command, worker+`for s in HUP USR1 USR2; do trap "echo got $s" $s; done; echo serving; while :; do sleep .1 & wait $!; done`)
+		p.prints("serving")
+		for name, s := range map[string]syscall.Signal{"HUP": syscall.SIGHUP, "USR1": syscall.SIGUSR1, "USR2": syscall.SIGUSR2} {
+			p.signal(s)
+			p.prints("got " + name)
+		}
+		p.send("request\n")
+		p.prints("request")
+	}
+	script := f.run("lock l --kill-after 0", worker+"echo waiting; wait")
+	script.prints("waiting")
+	script.signal(syscall.SIGHUP)
+	script.exits(129) // the signal that has killed the script also ends its child
 }
 
 func TestFirstRegistrationFails(t *testing.T) {

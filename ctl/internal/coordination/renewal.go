@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
@@ -70,14 +71,18 @@ type renewalStream struct {
 }
 
 // grant returns a request for a new lease.
-func grant(ttl cli.TTL) request[*lease] {
+func grant(ttl cli.TTL) request[*lease] { return grantID(0, ttl) }
+
+// grantID is grant with the lease's ID. The member chooses the ID for 0.
+func grantID(id int64, ttl cli.TTL) request[*lease] {
 	return func(ctx context.Context, client *clientv3.Client) (*lease, error) {
 		sent := uptime()
-		resp, err := client.Grant(ctx, int64(ttl)) // a duplicate lease has no key, and expires
+		// A duplicate lease has no key, and expires.
+		resp, err := clientv3.RetryLeaseClient(client).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: int64(ttl)}, grpc.WaitForReady(true))
 		if err != nil {
 			return nil, err
 		}
-		l := &lease{id: resp.ID, renewed: make(chan struct{}, 1)}
+		l := &lease{id: clientv3.LeaseID(resp.ID), renewed: make(chan struct{}, 1)}
 		l.last.Store(&renewal{sent, time.Duration(resp.TTL) * time.Second})
 		return l, nil
 	}

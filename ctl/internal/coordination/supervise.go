@@ -17,16 +17,10 @@ func (h *holder) runCommand(ctx context.Context) error {
 	if err := h.startJob(); err != nil {
 		return err
 	}
-	began := uptime()
+	h.holdEnd = uptime() + h.holdFor.Duration
 	s := supervisor{holder: h}
 	s.supervise(ctx)
 	h.job.Close()
-	if ctx.Err() == nil {
-		if err := h.keepFor(h.holdFor.Duration - (uptime() - began)); err != nil {
-			h.keepLease = true
-			h.logf("can't keep the lock for --hold-for, so the job may run again elsewhere: %v", err)
-		}
-	}
 	return s.result()
 }
 
@@ -36,31 +30,56 @@ type supervisor struct {
 	leftovers
 	loss    error    // why the job is being stopped
 	overdue *renewal // the last renewal before SIGTERM; a later renewal doesn't postpone SIGKILL
+	killed  bool     // the job got SIGKILL
 }
 
 // supervise returns once the job is empty.
 func (s *supervisor) supervise(ctx context.Context) {
-	var check <-chan time.Time // nil until the command has exited
 	for gone := ctx.Done(); ; {
 		deadline := s.enforceLease()
-		if check != nil && s.job.Running() {
-			s.limitLeftovers()
-		} else if check != nil && !s.relayed {
-			return
+		var check <-chan time.Time // nil until the command has exited
+		if !s.exitedAt.IsZero() {
+			if s.running() {
+				s.limitLeftovers()
+			} else if !s.relayed {
+				return
+			}
+			check = time.After(min(leftoverPollMin+time.Since(s.exitedAt)/10, leftoverPollMax))
 		}
 		select {
 		case <-deadline:
 		case <-gone: // the next holder may be running already, so there is no grace period
-			s.job.Signal(syscall.SIGKILL)
 			s.loss, gone = cmp.Or(s.loss, context.Cause(ctx)), nil
+			s.kill()
 		case received := <-s.signals:
 			s.forward(received.(syscall.Signal))
 		case code := <-s.job.Exited:
 			s.commandExited(code)
-			check = time.Tick(leftoverPoll)
 		case <-check:
 		}
 	}
+}
+
+// endsDaemons reports whether processes with a session of their own belong to the job. Only a lock's job that ends by
+// itself may leave such a process behind, as a deployment does when it restarts a service.
+func (s *supervisor) endsDaemons() bool { return s.election || s.stopping || s.loss != nil }
+
+func (s *supervisor) kill() {
+	s.killed = true
+	s.job.Signal(syscall.SIGKILL)
+	s.job.SignalStrays(syscall.SIGKILL, s.endsDaemons())
+}
+
+// running reports whether any process of the job remains. Once the group is empty, running passes the signal that has
+// ended the job on to the processes outside the group.
+func (s *supervisor) running() bool {
+	var due syscall.Signal
+	if s.killed {
+		due = syscall.SIGKILL
+	} else if s.stopping || s.loss != nil || !s.terminatedAt.IsZero() {
+		due = syscall.SIGTERM
+	}
+	return s.job.Running() || s.job.SignalStrays(due, s.endsDaemons())
 }
 
 // result returns the outcome of a job that is empty.
@@ -88,6 +107,6 @@ func (s *supervisor) enforceLease() <-chan time.Time {
 	if left := s.overdue.until(killAt); left > 0 {
 		return recheck(left)
 	}
-	s.job.Signal(syscall.SIGKILL)
+	s.kill()
 	return nil
 }

@@ -39,10 +39,10 @@ func (f fixture) suspend(file, total string) {
 	must(0, os.Rename(filepath.Join(f.dir, "next"), filepath.Join(f.dir, file)))
 }
 
-// heldLease returns the state of the lease of the only key below l/.
-func (f fixture) heldLease(c *clientv3.Client) *clientv3.LeaseTimeToLiveResponse {
+// heldLease returns the state of the lease of a key.
+func (f fixture) heldLease(c *clientv3.Client, key string) *clientv3.LeaseTimeToLiveResponse {
 	ctx := f.t.Context()
-	return must(c.TimeToLive(ctx, clientv3.LeaseID(must(c.Get(ctx, "l/", clientv3.WithPrefix())).Kvs[0].Lease)))
+	return must(c.TimeToLive(ctx, clientv3.LeaseID(must(c.Get(ctx, key)).Kvs[0].Lease)))
 }
 
 // hasRenewed reports whether the only member has renewed a lease. The TTL would show a renewal only briefly.
@@ -76,11 +76,11 @@ func TestSuspendEndsALeaderWithoutACommand(t *testing.T) {
 
 func TestShortSuspendCausesARenewal(t *testing.T) {
 	f := start(t, 1)
-	p := f.run("lock l --ttl 1h --no-wait --hold-for 30m", enter+"read line")
-	p.entersAlone()
+	p := f.run("lock l --ttl 1h --no-wait --hold-for 15m", enter+"read line")
+	key, _ := p.entersAlone()
 	c := f.Client()
-	aged := f.heldLease(c).TTL - 3 // the holder reads its clock after the command's start, and must do so before the suspend
-	poll.Until(t, "an older lease", func() bool { return f.heldLease(c).TTL <= aged })
+	aged := f.heldLease(c, key).TTL - 3 // the holder reads its clock after the command's start, and must do so before the suspend
+	poll.Until(t, "an older lease", func() bool { return f.heldLease(c, key).TTL <= aged })
 	if f.hasRenewed() {
 		t.Fatal("a renewal precedes the suspend")
 	}
@@ -88,7 +88,5 @@ func TestShortSuspendCausesARenewal(t *testing.T) {
 	poll.Until(t, "a renewal", f.hasRenewed)
 	p.send("\n")
 	p.exits(0)
-	if held := f.heldLease(c).GrantedTTL; held > 600 {
-		t.Errorf("the lock is kept for %d s after a suspend of 20 of its 30 minutes", held)
-	}
+	f.run("lock l --no-wait", "true").exits(0) // the suspend has outlasted the hold
 }

@@ -46,6 +46,7 @@ func TestCtrlCEndsTheCallingScript(t *testing.T) {
 		{"signal caught after a read", "bash", `holdfast lock l -- sh -c 'trap "exit 1" INT; read a; ` + busy + `'`, "ready"},
 		{"sh calls", "sh", `holdfast elect l v -- sh -c 'read a; ` + busy + `'`, "ready"},
 		{"register", "bash", `holdfast register k v -- sh -c 'trap "exit 1" INT; read a; ` + busy + `'`, "ready"},
+		{"step under timeout", "bash", `holdfast lock l --kill-after 0 -- sh -c 'timeout 1h sh -c "echo ready; sleep 3600" & wait'`, "ready"},
 		{"remaining process", "bash", `holdfast lock l --kill-after 0 -- sh -c 'read a; sleep 3600 &'`, "remaining processes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -61,6 +62,13 @@ func TestCtrlCEndsTheCallingScript(t *testing.T) {
 			f.run("lock l", "true").exits(0)
 		})
 	}
+}
+
+func TestHangupReachesTheWholeGroup(t *testing.T) {
+	p := start(t, 1).atTerminal("sh", `exec holdfast lock l -- sh -c 'trap : HUP; sh -c "echo ready; exec sleep 3600"; exit 7'`)
+	p.prints("ready")
+	p.input.Close()
+	p.exits(7)
 }
 
 func TestScriptContinuesWithoutCtrlC(t *testing.T) {

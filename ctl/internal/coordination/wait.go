@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -33,33 +32,43 @@ func (h *holder) limitWait(ctx context.Context, grace time.Duration) (context.Co
 	return context.WithDeadline(ctx, h.started.Add(h.wait.Duration).Add(grace))
 }
 
-// awaitTurn returns a revision at which this process is the first in the queue. --wait limits only the waits for other
-// keys, so that even the shortest limit acquires a free lock.
+// awaitTurn returns a revision at which this process is the first in the queue.
 func (h *holder) awaitTurn(ctx context.Context) (int64, error) {
-	limited, cancel := h.limitWait(ctx, 0)
-	defer cancel()
-	for first := true; ; first = false {
+	for {
 		at, err := h.place.position(ctx)
 		if at.ahead == nil {
 			return at.revision, err
 		}
-		if h.noWait {
-			return 0, cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: not waiting behind %v", keyspace.Text(h.name), at))
-		}
-		if limited.Err() == nil {
-			h.logf("waiting behind %v", at)
-			if first && h.timeoutGiven && !h.wait.given {
-				h.logf("--timeout limits each request, not this wait: to limit the wait, pass --wait %v", h.Timeout)
-			}
-		}
-		err = h.place.cluster.awaitDeletion(limited, string(at.ahead.Key), at.ahead.CreateRevision)
-		if errors.Is(err, context.DeadlineExceeded) {
-			return 0, cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: gave up after --wait %v behind %v", keyspace.Text(h.name), h.wait.Duration, at))
-		}
-		if err != nil {
+		if err := h.waitBehind(ctx, at); err != nil {
 			return 0, err
 		}
 	}
+}
+
+// waitBehind returns once the preceding key is gone. --wait limits only these waits, so that even the shortest limit
+// acquires a free lock.
+func (h *holder) waitBehind(ctx context.Context, at position) error {
+	if h.noWait {
+		return h.taken(at)
+	}
+	limited, cancel := h.limitWait(ctx, 0)
+	defer cancel()
+	if limited.Err() == nil {
+		h.logf("waiting behind %v", at)
+		if !h.waitLogged && h.timeoutGiven && !h.wait.given {
+			h.logf("--timeout limits each request, not this wait: to limit the wait, pass --wait %v", h.Timeout)
+		}
+		h.waitLogged = true
+	}
+	err := h.cluster.awaitDeletion(limited, string(at.ahead.Key), at.ahead.CreateRevision)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: gave up after --wait %v behind %v", keyspace.Text(h.name), h.wait.Duration, at))
+	}
+	return err
+}
+
+func (h *holder) taken(at position) error {
+	return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: not waiting behind %v", keyspace.Text(h.name), at))
 }
 
 // String describes the preceding key and the holder, for a place that isn't the first.
@@ -97,21 +106,22 @@ func listQueue(cmd *cobra.Command, f *conn.ClientFlags, name string) error {
 		return err
 	}
 	defer c.close()
-	resp, err := sendFirst(cmd.Context(), c, func(ctx context.Context, client *clientv3.Client) (*clientv3.GetResponse, error) {
-		return client.Get(ctx, name+"/", clientv3.WithPrefix(), clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortAscend))
-	})
+	resp, err := sendFirst(cmd.Context(), c, getQueue(name, 0))
 	if err != nil {
 		return err
 	}
 	if len(resp.Kvs) == 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s is free\n", keyspace.Text(name))
 	}
+	waiters := 0
 	for i, kv := range resp.Kvs {
-		row := queueRow{i, cli.KeyOf(kv.Key), kv.CreateRevision, cli.LeaseID(kv.Lease), keyspace.LockOwnerOf(kv.Value)}
-		role, detail := "waiter", ""
-		if i == 0 {
-			role = "holder"
+		owner := keyspace.LockOwnerOf(kv.Value)
+		role, detail := "holder", ""
+		if i > 0 && (owner == nil || kv.CreateRevision != resp.Kvs[0].CreateRevision) { // --hold-for has two keys
+			role = "waiter"
+			waiters++
 		}
+		row := queueRow{waiters, cli.KeyOf(kv.Key), kv.CreateRevision, cli.LeaseID(kv.Lease), owner}
 		if kv.Lease == 0 {
 			detail = unleasedAdvice
 		} else if row.LockOwner != nil {

@@ -3,13 +3,13 @@ package coordination
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
@@ -113,31 +113,32 @@ func TestWaitersAndTheListNameTheHolder(t *testing.T) {
 	second.prints(`(?m)^l/\w+\n\z`)
 }
 
-func TestHoldForKeepsTheSameKey(t *testing.T) {
+func TestHoldForOutlastsAKilledHolder(t *testing.T) {
 	f := start(t, 1)
 	c, ctx := f.Client(), t.Context()
-	p := f.run("lock l --no-wait --hold-for 1h", enter+"read line; exit 7")
+	p := f.run("lock l --no-wait --hold-for 1h", enter+"read line")
 	key, _ := p.entersAlone()
-	before := must(c.Get(ctx, key)).Kvs[0]
 	waiter := f.run("lock l", enter)
 	waiter.prints("waiting behind")
-	p.send("\n")
-	p.exits(7)
-	after := must(c.Get(ctx, "l/", clientv3.WithFirstCreate()...)).Kvs[0]
-	if after.CreateRevision != before.CreateRevision {
-		t.Fatalf("the holder is %v, want the key created at revision %d", after, before.CreateRevision)
-	}
-	if ttl := must(c.TimeToLive(ctx, clientv3.LeaseID(after.Lease))).GrantedTTL; ttl < 3000 || ttl > 3600 {
-		t.Errorf("the key's lease has a TTL of %d s, want the remainder of an hour", ttl)
-	}
-	if ttl := must(c.TimeToLive(ctx, clientv3.LeaseID(before.Lease))).TTL; ttl >= 0 {
-		t.Errorf("the first lease has %d s left, want it revoked", ttl)
-	}
+	f.run("lock l --list", "").prints(`^holder .*\nholder .*\nwaiter .*\n$`)
+	p.signal(syscall.SIGKILL)
+	must(c.Revoke(ctx, clientv3.LeaseID(must(c.Get(ctx, key)).Kvs[0].Lease))) // stands for the expiry
 	again := f.run("lock l --no-wait --hold-for 1h", enter)
-	again.prints("finished, held until")
+	hold := again.prints(`behind (l/\w+); .*held until`)
 	again.exits(exitBusy)
-	must(c.Delete(ctx, key))
+	if leases := must(c.Leases(ctx)).Leases; len(leases) != 2 {
+		t.Errorf("the leases are %v, want only those of the hold and the waiter", leases)
+	}
+	must(c.Delete(ctx, hold))
 	waiter.entersAlone()
+}
+
+func TestHoldForNeedsAStartedCommand(t *testing.T) {
+	f := start(t, 1)
+	must(0, os.WriteFile(filepath.Join(f.dir, "broken"), []byte{0}, 0o700))
+	f.run("lock l --no-wait --hold-for 1h -- ./broken", "").exits(cli.ExitNotExecutable)
+	f.run("lock l --no-wait --hold-for 1h", "exit 7").exits(7)
+	f.run("lock l --no-wait", "true").exits(exitBusy)
 }
 
 func TestHoldForEnds(t *testing.T) {
@@ -150,30 +151,6 @@ func TestHoldForEnds(t *testing.T) {
 	}
 	f.run("lock outlasted --no-wait --hold-for 1ns", "true").exits(0)
 	f.run("lock outlasted --no-wait", "true").exits(0)
-}
-
-// The key is deleted and created again before keepFor, so it no longer holds the lock.
-func TestHoldForLeavesALostKeyAlone(t *testing.T) {
-	f := start(t, 1)
-	client, ctx, cmd := f.Client(), t.Context(), &cobra.Command{}
-	var h holder
-	h.bind(cmd)
-	must(0, cmd.ParseFlags([]string{"--endpoints", f.Addr(0), "--timeout", "1m"}))
-	c := must(newCluster(ctx, &h.Flags, os.Stderr))
-	defer c.close()
-	id := must(client.Grant(ctx, 3600)).ID
-	h.place = must(enqueue(ctx, c, "l", "", id))
-	must(client.Delete(ctx, h.place.key))
-	must(client.Put(ctx, h.place.key, "other"))
-	if err := h.keepFor(time.Hour); err != errKeyGone {
-		t.Errorf("keepFor returned %v, want %v", err, errKeyGone)
-	}
-	if kv := must(client.Get(ctx, h.place.key)).Kvs[0]; kv.Version != 1 {
-		t.Errorf("the key is %v, want it unchanged", kv)
-	}
-	if leases := must(client.Leases(ctx)).Leases; len(leases) != 1 {
-		t.Errorf("the leases are %v, want only %d", leases, id)
-	}
 }
 
 func TestListenReportsAVacancyOnRequest(t *testing.T) {

@@ -33,6 +33,7 @@ type wrapper struct {
 	ctrlC       bool           // SIGINT came from the terminal, so the command's exit code is irrelevant
 	stopping    bool           // a signal has asked the job to end
 	doubtful    syscall.Signal // the last SIGHUP or SIGQUIT, which many services survive
+	reload      syscall.Signal // the last signal that only the command got
 	relayed     bool           // the SIGINT that this process sent to its own group has yet to arrive
 }
 
@@ -73,6 +74,9 @@ func (w *wrapper) commandExited(code int) {
 	if w.doubtful != 0 && code == exitSignal+int(w.doubtful) {
 		w.stopping = true
 	}
+	if w.reload != 0 && code == exitSignal+int(w.reload) { // the command was no server, and leaves its children behind
+		w.job.Signal(w.reload)
+	}
 	// The calling script gets Ctrl-C only now, because its end would take the terminal from a command that continues,
 	// as an interactive program does. If this process was interrupted, the job's signal came from here.
 	if w.job.Interrupted() && !w.interrupted {
@@ -106,6 +110,10 @@ func (w *wrapper) forward(received syscall.Signal) {
 		if exited { // a shell starts its background processes with SIGINT ignored
 			received = syscall.SIGTERM
 		}
+	}
+	if !exited && w.job.Reload(received) {
+		w.reload = received
+		return
 	}
 	w.job.Signal(received)
 }

@@ -13,7 +13,7 @@ type LockOwner struct {
 	Host    string    `json:"host"`
 	PID     int       `json:"pid"`
 	Started time.Time `json:"started"`
-	// HeldUntil is set once the process has left the key to expire, for --hold-for.
+	// HeldUntil is set in the key that --hold-for leaves to expire.
 	HeldUntil time.Time `json:"held_until,omitzero"`
 }
 
@@ -42,7 +42,7 @@ func LockOwnerOf(value []byte) *LockOwner {
 func (o LockOwner) String() string {
 	text := fmt.Sprintf("process %d on %s, started %s", o.PID, Text(o.Host), o.Started.UTC().Format(time.RFC3339))
 	if !o.HeldUntil.IsZero() {
-		text += ", finished, held until " + o.HeldUntil.UTC().Format(time.RFC3339)
+		text += ", held until " + o.HeldUntil.UTC().Format(time.RFC3339)
 	}
 	return text
 }

@@ -4,8 +4,6 @@ package platform
 
 import (
 	"context"
-	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"slices"
@@ -48,8 +46,7 @@ type enclosedRun struct {
 
 // runEnclosed is RunGroup for a command that stays in this process's group.
 func runEnclosed(ctx context.Context, cmd *exec.Cmd, grace time.Duration, guard *guard) error {
-	mark := fmt.Sprintf("_HOLDFAST_RUN_%x=1", rand.Uint64())
-	cmd.Env = append(cmd.Environ(), mark)
+	mark := markDescendants(cmd)
 	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
 	cmd.SysProcAttr.Setpgid = false
 	witness := startSentinel(syscall.Getpgrp(), awaitStopSignal)
@@ -138,14 +135,7 @@ func (r *enclosedRun) list() map[int]bool {
 			found[p.id] = true
 		}
 	}
-	for before := 0; before != len(found); {
-		before = len(found)
-		for _, p := range table {
-			if found[p.parent] {
-				found[p.id] = true
-			}
-		}
-	}
+	addDescendants(found, table)
 	r.known = found
 	return found
 }

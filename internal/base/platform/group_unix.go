@@ -24,7 +24,7 @@ const groupPoll = 10 * time.Millisecond
 // Under lock or elect, cmd stays in this process's group instead, so that no descendant outlives the lock. The signals
 // then go to cmd and its descendants.
 func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrupted bool, err error) {
-	guard := startGuard()
+	guard := startGuard("")
 	defer guard.dismiss()
 	if underLock() {
 		return false, runEnclosed(ctx, cmd, grace, guard)

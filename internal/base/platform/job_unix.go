@@ -31,9 +31,10 @@ type Job struct {
 	lender      int       // the process group to which the terminal returns
 	sentinel    *sentinel // runs until the command's exit, at the latest from the handover of the terminal
 	lent        bool      // the job has got the terminal
-	guard       *guard    // nil unless the job is nested in another job
+	guard       *guard    // nil without a shell
 	exited      bool      // the command was reaped
 	interrupted bool      // SIGINT killed the sentinel after the handover
+	strays
 }
 
 // JobSignals are the signals to pass to a job, besides those that end a command gracefully.
@@ -57,18 +58,16 @@ func newJob(cmd *exec.Cmd) *Job {
 	return j
 }
 
-// StartJob starts cmd with this process's standard streams. On Linux, the command is killed if this process dies.
+// StartJob starts cmd with this process's standard streams. The job is killed if this process dies.
 //
-// A job that is nested in another job still needs its own group, because its lock can be lost alone. That whole group
-// is killed if this process dies, so the end of the outer job leaves no process behind.
+// A job that is nested in another job still needs its own group, because its lock can be lost alone.
 func StartJob(cmd *exec.Cmd) (*Job, error) {
 	j := newJob(cmd)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	j.lent = startedAlone(j.terminal) || needsTerminalAtOnce(cmd) && terminalIsSpare(j.terminal)
 	adoptOrphans()
-	if underLock() {
-		j.guard = startGuard()
-	}
+	j.guard = startGuard(markDescendants(cmd))
+	j.strays = newStrays()
 	// A child inherits ignored signals, but not handlers.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP, syscall.SIGPIPE)
 	err := j.start(cmd, j.guard)
@@ -188,19 +187,25 @@ func foreground(fd int) int {
 	return group
 }
 
-// Signal sends a signal to all processes of the job.
+// Signal sends a signal to the job's group.
 func (j *Job) Signal(s syscall.Signal) { _ = syscall.Kill(-j.group, s) }
 
-// Running reports whether any process of the job remains.
+// Reload sends SIGHUP, SIGUSR1 or SIGUSR2 to the command alone, because a server handles those signals, but its workers
+// would die. It returns false, and sends nothing, for any other signal, and for the SIGHUP of a terminal that has hung up.
+func (j *Job) Reload(s syscall.Signal) bool {
+	hungUp := j.terminal >= 0 && foreground(j.terminal) < 0
+	reload := s == syscall.SIGHUP && !hungUp || s == syscall.SIGUSR1 || s == syscall.SIGUSR2
+	return reload && syscall.Kill(j.group, s) == nil
+}
+
+// Running reports whether any process of the job's group remains.
 func (j *Job) Running() bool { return !errors.Is(syscall.Kill(-j.group, 0), syscall.ESRCH) }
 
 // Processes returns the name and ID of each process of the job, as in "gzip (812)". It returns nil on a system without
 // Linux's /proc, and can block.
-func (j *Job) Processes() (found []string) {
-	for _, p := range processesFromProc() {
-		if p.group == j.group {
-			found = append(found, fmt.Sprintf("%s (%d)", p.name, p.id))
-		}
+func (j *Job) Processes(daemons bool) (found []string) {
+	for _, p := range j.processes(daemons) {
+		found = append(found, fmt.Sprintf("%s (%d)", p.name, p.id))
 	}
 	return found
 }

@@ -61,7 +61,13 @@ func (j *Job) Running() bool {
 }
 
 // Processes returns nil on Windows.
-func (*Job) Processes() []string { return nil }
+func (*Job) Processes(bool) []string { return nil }
+
+// SignalStrays returns false, because no process leaves the job object.
+func (*Job) SignalStrays(syscall.Signal, bool) bool { return false }
+
+// Reload returns false, because Windows has no such signals.
+func (*Job) Reload(syscall.Signal) bool { return false }
 
 // Interrupted returns false, because the job never has the console to itself.
 func (*Job) Interrupted() bool { return false }

@@ -66,6 +66,18 @@ func processesFromProc() (table []process) {
 	return table
 }
 
+// addDescendants adds the descendants of the processes in a set of IDs to that set.
+func addDescendants(set map[int]bool, table []process) {
+	for before := 0; before != len(set); {
+		before = len(set)
+		for _, p := range table {
+			if set[p.parent] {
+				set[p.id] = true
+			}
+		}
+	}
+}
+
 // processesFromPS returns the processes without their names, or nil if ps fails.
 func processesFromPS() (table []process) {
 	out, _ := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "stat=", "-o", "ppid=", "-o", "pgid=").Output()

@@ -5,7 +5,9 @@ package platform
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 )
@@ -14,7 +16,13 @@ import (
 const (
 	awaitCtrlC      = "trap '' HUP QUIT TERM USR1 USR2; read holdfast_awaits_ctrl_c"
 	awaitStopSignal = "trap '' USR1 USR2; trap 'exit 131' QUIT; read holdfast_awaits_a_signal"
-	killAbandoned   = `read group && [ "$group" ] && ! read holdfast_still_runs && kill -s KILL -- "-$group"`
+	// $1 is the mark. The search is repeated, because a process can fork before its signal arrives.
+	killAbandoned = `trap '' HUP INT QUIT TERM; read group; read holdfast_still_runs && exit
+[ "$group" ] && kill -s KILL -- "-$group"
+for round in 1 2 3 4 5 6 7 8 9 10; do
+	[ "$1" ] && files=$(grep -lsF "$1" /proc/[0-9]*/environ; :) && [ "$files" ] || exit
+	for file in $files; do id=${file#/proc/}; kill -s KILL -- "-${id%/*}" "${id%/*}"; done
+done`
 )
 
 // sentinel is an idle shell, whose death reveals a signal for its process group, such as Ctrl-C, to its parent. A
@@ -25,13 +33,13 @@ type sentinel struct {
 }
 
 // startSentinel returns nil if the process can't start, as in a container without a shell. Group 0 is a new group.
-func startSentinel(group int, script string) *sentinel {
+func startSentinel(group int, script string, args ...string) *sentinel {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return nil
 	}
 	defer r.Close()
-	pid, err := syscall.ForkExec("/bin/sh", []string{"sh", "-c", script},
+	pid, err := syscall.ForkExec("/bin/sh", append([]string{"sh", "-c", script, "sh"}, args...),
 		&syscall.ProcAttr{Files: []uintptr{r.Fd()}, Sys: &syscall.SysProcAttr{Setpgid: true, Pgid: group}})
 	if err != nil {
 		w.Close()
@@ -63,7 +71,16 @@ func (s *sentinel) stop() (state syscall.WaitStatus) {
 // passed on, and would leave the command's children running. A nil guard does nothing.
 type guard sentinel
 
-func startGuard() *guard { return (*guard)(startSentinel(0, killAbandoned)) }
+// startGuard takes "" or a mark. On Linux, the guard also kills the processes with that mark, and the groups that they lead.
+func startGuard(mark string) *guard { return (*guard)(startSentinel(0, killAbandoned, mark)) }
+
+// markDescendants adds a unique entry to a command's environment, and returns the entry. This mark identifies the command's
+// descendants after their parents have exited.
+func markDescendants(cmd *exec.Cmd) string {
+	mark := fmt.Sprintf("_HOLDFAST_RUN_%x=1", rand.Uint64())
+	cmd.Env = append(cmd.Environ(), mark)
+	return mark
+}
 
 // cover names the group to kill.
 func (g *guard) cover(group int) {
@@ -75,7 +92,7 @@ func (g *guard) cover(group int) {
 // dismiss ends the guard, and leaves the group alone.
 func (g *guard) dismiss() {
 	if g != nil {
-		fmt.Fprintln(g.input)
+		fmt.Fprint(g.input, "\n\n") // the first line stands for a group that cover hasn't named
 		(*sentinel)(g).stop()
 	}
 }

@@ -137,8 +137,13 @@ func afterDeletion(prefix string, then fate) fate {
 	}
 }
 
+func (s *stage) addCandidate(t *testing.T, value string) {
+	lease := must(s.root.Grant(patient(t), 3600))(t).ID
+	must(s.root.Put(patient(t), fmt.Sprintf("seen/%x", lease), value, clientv3.WithLease(lease)))(t)
+}
+
 func seesNewLeader(t *testing.T, s *stage, j *shellJob) {
-	must(s.root.Put(patient(t), "seen/2", "successor"))(t)
+	s.addCandidate(t, "successor")
 	j.prints(t, "successor")
 }
 
@@ -237,7 +242,7 @@ func newStage(t *testing.T, ttl string) *stage {
 		must(s.root.UserGrantRole(ctx, user, "root"))(t)
 	}
 	must(s.root.AuthEnable(ctx))(t)
-	must(s.root.Put(ctx, "seen/1", "founder"))(t)
+	s.addCandidate(t, "founder")
 	must(s.root.Put(ctx, "taken/holder", ""))(t)
 	s.snapshot = filepath.Join(s.dir, "saved.db")
 	tool(t, serverBinary, "export", s.snapshot, "--user", "root:secret", "--endpoints", url)
