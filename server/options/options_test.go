@@ -103,6 +103,7 @@ func TestParse(t *testing.T) {
 		{"advertise in a variable", "--listen-client-urls http://0.0.0.0:1", "ETCD_ADVERTISE_CLIENT_URLS=http://a:1", "", func(c *server.Config) {
 			c.ListenClientURLs, c.AdvertiseClientURLs = "http://0.0.0.0:1", "http://a:1"
 		}},
+		{"origins of other schemes", "--cors ws://a.test:1,chrome-extension://abc", "", "", func(c *server.Config) { c.CORS = "ws://a.test:1,chrome-extension://abc" }},
 		{"origins without a port", "--cors https://app.test,http://[::1]", "", "", func(c *server.Config) { c.CORS = "https://app.test,http://[::1]" }},
 		{"forgotten unit", "", "", "grpc-keepalive-interval: 30\ngrpc-keepalive-timeout: 20ns\ngrpc-keepalive-min-time: 0", func(c *server.Config) {
 			c.KeepAliveInterval, c.KeepAliveTimeout, c.KeepAliveMinTime = 30, 20, 0
@@ -193,7 +194,9 @@ func TestParseErrors(t *testing.T) {
 		{"--heartbeat-interval x", "", "", `invalid value "x" for flag -heartbeat-interval: parse error`},
 		{"--wal-sync none", "", "", `invalid value "none" for flag -wal-sync: a power failure would lose acknowledged writes; if that is acceptable, set --unsafe-no-fsync instead`},
 		{"--wal-sync sometimes", "", "", `want always, group or interval=DURATION`},
-		{"--cors app.test", "", "", `URL scheme must be`},
+		{"--cors app.test", "", "", `"app.test" is not an origin`},
+		{"--cors null", "", "", `"null" is not an origin`},
+		{"--cors https://*.app.test", "", "", `is not an origin`},
 		{"--cors https://app.test/page", "", "", `must not contain a path`},
 		{"--wal-sync interval=2s", "", "", `invalid value "interval=2s" for flag -wal-sync: wal: sync interval "2s": want a duration above 0, at most 1s`},
 		{"--pre-vote=x", "", "", `invalid boolean value "x" for -pre-vote: parse error`},

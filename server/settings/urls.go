@@ -199,17 +199,20 @@ func parseCluster(list string) (map[string][]string, error) {
 	return byName, nil
 }
 
-// CheckOrigins checks the value of --cors: "*", or a list of URLs that may omit the port.
+// CheckOrigins checks the value of --cors: "*", or a list of origins. Browser extensions and apps have their own schemes.
 func CheckOrigins(s string) error {
 	if s == "*" || s == "" {
 		return nil
 	}
-	list := strings.Split(s, ",")
-	for i, item := range list {
-		if u, err := url.Parse(strings.TrimSpace(item)); err == nil && u.Hostname() != "" && u.Port() == "" {
-			u.Host = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
-			list[i] = u.String()
+	for item := range strings.SplitSeq(s, ",") {
+		item = strings.TrimSpace(item)
+		u, err := url.Parse(item)
+		switch {
+		case err != nil || u.Scheme == "" || u.Host == "" || strings.Contains(u.Host, "*"):
+			return fmt.Errorf("%q is not an origin: write SCHEME://HOST or SCHEME://HOST:PORT for each origin, or only * for all", item)
+		case u.Path != "" && u.Path != "/":
+			return fmt.Errorf("URL must not contain a path: %s; write %s://%s", item, u.Scheme, u.Host)
 		}
 	}
-	return CheckURLs(strings.Join(list, ","))
+	return nil
 }

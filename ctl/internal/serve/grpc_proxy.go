@@ -23,12 +23,12 @@ the same keys, sends lease keep-alives over one stream, and caches serializable
 reads. Requests go to the healthy members in round-robin order, or to all members if
 none is healthy. Watches and keep-alives move away from an unhealthy member. With
 --namespace, the proxy adds a prefix to every key, and removes it from responses.
-It then refuses snapshots, administration, and the revocation of other clients' leases.
+It then refuses snapshots, administration, and the revocation of a lease with other keys.
 
 A serializable read can miss a recent write, even the client's own. With
 --experimental-serializable-ordering, it sees every put, deletion and transaction that
 this proxy has acknowledged. With authentication enabled, the proxy forwards each
-client's token, serves nothing from its cache, and coalesces only the watches of clients
+client's token, caches no read that has a token, and coalesces only the watches of clients
 with the same token.
 
 A member list request returns --advertise-client-url, so that clients stay with the

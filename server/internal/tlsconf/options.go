@@ -60,7 +60,7 @@ type Resolver interface {
 func (o *Options) check() error {
 	switch {
 	case o.Cert == "" || o.Key == "":
-		return fmt.Errorf("KeyFile and CertFile must both be present[key: %s, cert: %s]", o.Key, o.Cert)
+		return fmt.Errorf("KeyFile and CertFile must both be present[key: %s, cert: %s]: set both, as with --key-file and --cert-file", o.Key, o.Cert)
 	case (o.ClientCert == "") != (o.ClientKey == ""):
 		return fmt.Errorf("ClientKeyFile and ClientCertFile must both be present or both absent: key: %s, cert: %s]", o.ClientKey, o.ClientCert)
 	case len(o.AllowedCNs) > 0 && len(o.AllowedHostnames) > 0:

@@ -160,7 +160,7 @@ func (c *Config) checkCertificate() error {
 // members treat the common name as a user name, so every client of the proxy would act as that user.
 func checkUnnamed(leaf *x509.Certificate) error {
 	if leaf != nil && leaf.Subject.CommonName != "" {
-		return fmt.Errorf("cert has non empty Common Name (%s): every client of the proxy would be that user", leaf.Subject.CommonName)
+		return fmt.Errorf("cert has non empty Common Name (%s): every client of the proxy would be that user; use a certificate of holdfast cert --user ''", leaf.Subject.CommonName)
 	}
 	return nil
 }
