@@ -41,7 +41,7 @@ func newPin(config clientv3.Config, stderr func() io.Writer) *clusterpin.Pin {
 			if i := slices.IndexFunc(config.Endpoints, func(e string) bool { return clusterpin.Address(e) == address }); i >= 0 {
 				endpoint = config.Endpoints[i]
 			}
-			return clusterpin.AskOnce(ctx, address, ForEndpoint(config, endpoint).TLS)
+			return clusterpin.Ask(ctx, address, ForEndpoint(config, endpoint).TLS)
 		},
 	}
 }

@@ -23,6 +23,8 @@ const (
 	responseBytesMax = 1 << 20
 	// dialTimeout is below askTimeout, so that an address that only a forward proxy reaches doesn't count as pending.
 	dialTimeout = time.Second
+	// handshakePatience equals gRPC's default limit for a connection attempt, so that a slow link has time for the question.
+	handshakePatience = 20 * time.Second
 )
 
 var (
@@ -40,9 +42,18 @@ func Address(endpoint string) string {
 	return endpoint
 }
 
-// Ask returns the cluster ID at a URL without a path, in hexadecimal. It needs neither a login nor a quorum. A Holdfast
-// member has the ID in its public report, and etcd in the status of its JSON gateway.
-func Ask(ctx context.Context, web http.RoundTripper, base string) (string, error) {
+// Ask returns the cluster ID at a HOST:PORT, in hexadecimal. secure is nil for plaintext. Ask needs neither a login nor a
+// quorum: a Holdfast member has the ID in its public report, and etcd in the status of its JSON gateway.
+//
+// Each call makes a new connection, because a kept connection stays with a former owner of the address that still runs.
+func Ask(ctx context.Context, address string, secure *tls.Config) (string, error) {
+	web := &http.Transport{TLSClientConfig: secure, TLSHandshakeTimeout: 2 * askTimeout}
+	web.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	defer web.CloseIdleConnections()
+	base := "http://" + address
+	if secure != nil {
+		base = "https://" + address
+	}
 	var report reason.Report
 	err := fetch(ctx, web, http.MethodGet, base+reason.ReportPath, "", &report)
 	switch {
@@ -73,7 +84,6 @@ func fetch(ctx context.Context, web http.RoundTripper, method, target, body stri
 	if err != nil {
 		return errRejected
 	}
-	request.Header["Idempotency-Key"] = nil // lets the transport repeat a POST whose kept connection has broken
 	response, err := web.RoundTrip(request)
 	if err == nil {
 		defer response.Body.Close()
@@ -85,17 +95,6 @@ func fetch(ctx context.Context, web http.RoundTripper, method, target, body stri
 		return err
 	}
 	return ErrNoHTTP
-}
-
-// AskOnce is Ask over a connection of its own. secure is nil for plaintext.
-func AskOnce(ctx context.Context, address string, secure *tls.Config) (string, error) {
-	web := &http.Transport{DisableKeepAlives: true, TLSClientConfig: secure, TLSHandshakeTimeout: 2 * askTimeout}
-	web.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
-	defer web.CloseIdleConnections()
-	if secure == nil {
-		return Ask(ctx, web, "http://"+address)
-	}
-	return Ask(ctx, web, "https://"+address)
 }
 
 // Credentials makes a gRPC client use only the connections that the pin admits. The client retries a stranger as it
@@ -123,10 +122,7 @@ func (c pinned) ClientHandshake(ctx context.Context, authority string, raw net.C
 	if err != nil || raw.RemoteAddr().Network() == "unix" {
 		return conn, info, err
 	}
-	for err = errPending; errors.Is(err, errPending) && ctx.Err() == nil; {
-		err = c.pin.check(ctx, authority)
-	}
-	if err != nil {
+	if err := c.pin.check(ctx, authority, handshakePatience); err != nil {
 		conn.Close()
 		return nil, nil, err
 	}

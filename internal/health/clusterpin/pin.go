@@ -1,7 +1,7 @@
 // Package clusterpin keeps a proxy or a long-running command with one cluster, although another cluster's member may
 // take over one of its addresses.
 //
-// An address changes its owner only between connections, so a [Pin] asks the endpoint for its cluster ID before each
+// An address changes its owner only between connections, so a [Pin] asks the endpoint for its cluster ID before a
 // new connection is used:
 //
 //   - The first ID is the ID that most of the responding endpoints report. In a tie, the earlier endpoint wins.
@@ -20,17 +20,21 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 const (
+	// askTimeout is how long a silent endpoint can delay a Check.
 	askTimeout = 2 * time.Second
 	// firstSurveyTimeout is how long silent endpoints can delay the first connection.
 	firstSurveyTimeout = time.Second
-	pendingPause       = 100 * time.Millisecond
+	// answerLife is how long an ID is reused, so that many short connections don't each cost a question. No member
+	// stops and no other member starts within that time.
+	answerLife = 100 * time.Millisecond
+	// pendingPause separates the questions to a member that is starting, for which all of its clients may be waiting.
+	pendingPause = 250 * time.Millisecond
 	// refusalPause spares an endpoint that has only ever rejected the question, because members log each rejection.
 	refusalPause = time.Minute
 )
@@ -52,52 +56,45 @@ type Pin struct {
 	cluster string             // "" before the first answer
 	left    context.Context    // ends when cluster changes; nil while nobody waits
 	leave   context.CancelFunc // ends left
-	known   map[string]*endpoint
+
+	answers    sync.Map // *answer, by address
+	objections sync.Map // the error of the last completed check, by address
 }
 
-// endpoint is what a pin knows of one address.
-type endpoint struct {
-	turn    chan struct{} // a mutex for the next three fields, held during a question
-	askedAt time.Time     // when the last question ended
-	cluster string        // the last answer that had an ID
-	err     error         // of the last question
-
-	objection atomic.Pointer[error] // the result of the last completed check
-}
-
-func (p *Pin) endpoint(address string) *endpoint {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.known == nil {
-		p.known = map[string]*endpoint{}
-	}
-	if p.known[address] == nil {
-		p.known[address] = &endpoint{turn: make(chan struct{}, 1)}
-		p.known[address].objection.Store(new(error))
-	}
-	return p.known[address]
+// answer is the result of the last question to one address.
+type answer struct {
+	turn    chan struct{} // a mutex for the other fields, held during a question
+	cluster string        // the last ID, which is out of date after an error
+	err     error
+	expires time.Time
 }
 
 // Check returns an error if a new connection to an endpoint must not be used. An endpoint that is silent or still
 // starting after askTimeout counts as an endpoint that can't be asked.
 func (p *Pin) Check(ctx context.Context, endpoint string) error {
-	err := p.check(ctx, Address(endpoint))
-	if errors.Is(err, errPending) {
-		return nil
-	}
-	return err
-}
-
-func (p *Pin) check(ctx context.Context, address string) error {
 	if p == nil {
 		return nil
 	}
-	err := p.judge(ctx, address)
-	e := p.endpoint(address)
-	if errors.Is(err, errPending) || ctx.Err() != nil {
-		return cmp.Or(*e.objection.Load(), err)
+	if err := p.check(ctx, Address(endpoint), askTimeout); !errors.Is(err, errPending) {
+		return err
 	}
-	if before := e.objection.Swap(&err); err != nil && *before == nil {
+	return nil
+}
+
+// check returns errPending if an endpoint without an earlier objection doesn't respond within patience.
+func (p *Pin) check(ctx context.Context, address string, patience time.Duration) error {
+	err := p.judge(ctx, address, patience)
+	if err == nil {
+		p.objections.Delete(address)
+		return nil
+	}
+	if objection, ok := p.objections.Load(address); ok && errors.Is(err, errPending) {
+		return objection.(error)
+	}
+	if errors.Is(err, errPending) || ctx.Err() != nil {
+		return err
+	}
+	if _, reported := p.objections.Swap(address, err); !reported {
 		p.Report(fmt.Sprintf("not using %s: %v", address, err))
 	}
 	return err
@@ -105,7 +102,8 @@ func (p *Pin) check(ctx context.Context, address string) error {
 
 // Excludes reports whether the endpoint has failed its last check.
 func (p *Pin) Excludes(endpoint string) bool {
-	return *p.endpoint(Address(endpoint)).objection.Load() != nil
+	_, ok := p.objections.Load(Address(endpoint))
+	return ok
 }
 
 // Left returns a context that ends when the pin next follows another ID. The open connections must then be closed,
@@ -119,14 +117,14 @@ func (p *Pin) Left() context.Context {
 	return p.left
 }
 
-func (p *Pin) judge(ctx context.Context, address string) error {
+func (p *Pin) judge(ctx context.Context, address string, patience time.Duration) error {
 	if err := p.verify(ctx, address); err != nil {
 		return err
 	}
 	if all := p.Endpoints(); len(all) == 1 && Address(all[0]) == address {
 		return nil
 	}
-	asking, cancel := context.WithTimeout(ctx, askTimeout)
+	asking, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	id, err := p.ask(asking, address)
 	for errors.Is(err, errPending) && ctxtime.Sleep(asking, pendingPause) {
@@ -162,22 +160,30 @@ func (p *Pin) current() string {
 // ask returns the ID at an address. After an error, the ID is out of date. Concurrent callers share one question.
 func (p *Pin) ask(ctx context.Context, address string) (string, error) {
 	began := time.Now()
-	e := p.endpoint(address)
+	stored, _ := p.answers.LoadOrStore(address, &answer{turn: make(chan struct{}, 1)})
+	a := stored.(*answer)
 	select {
-	case e.turn <- struct{}{}:
-		defer func() { <-e.turn }()
+	case a.turn <- struct{}{}:
+		defer func() { <-a.turn }()
 	case <-ctx.Done():
 		return "", errPending
 	}
-	spared := e.cluster == "" && errors.Is(e.err, errRejected) && time.Since(e.askedAt) < refusalPause
-	if !spared && !e.askedAt.After(began) {
-		id, err := p.Ask(ctx, address)
-		if err != nil && ctx.Err() != nil {
-			return e.cluster, errPending
-		}
-		e.cluster, e.err, e.askedAt = cmp.Or(id, e.cluster), err, time.Now()
+	if a.expires.After(began) {
+		return a.cluster, a.err
 	}
-	return e.cluster, e.err
+	id, err := p.Ask(ctx, address)
+	if err != nil && ctx.Err() != nil {
+		return "", errPending
+	}
+	var life time.Duration
+	switch {
+	case err == nil:
+		life = answerLife
+	case a.cluster == "" && errors.Is(err, errRejected):
+		life = refusalPause
+	}
+	a.cluster, a.err, a.expires = cmp.Or(id, a.cluster), err, time.Now().Add(life)
+	return id, err
 }
 
 // decide chooses the first ID, or follows the ID that an endpoint has just reported if the rule allows that.
@@ -219,6 +225,8 @@ func (p *Pin) survey(ctx context.Context, former string) []string {
 	if former == "" {
 		timeout = firstSurveyTimeout
 	}
+	ctx, release := ctxtime.Half(ctx) // a caller with little time would otherwise never get a decision
+	defer release()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	endpoints := p.Endpoints()

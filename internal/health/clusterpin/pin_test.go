@@ -13,6 +13,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // world has one character for each endpoint: a letter is a cluster ID, "-" is down, "?" rejects the question, "~" is
@@ -22,6 +26,7 @@ type world struct {
 	state     string
 	questions int
 	log       []string
+	delay     time.Duration // of each answer, beyond a millisecond
 }
 
 func (w *world) set(state string) {
@@ -41,7 +46,9 @@ func (w *world) ask(ctx context.Context, address string) (string, error) {
 	w.mu.Lock()
 	w.questions++
 	w.mu.Unlock()
-	time.Sleep(time.Millisecond)
+	if !ctxtime.Sleep(ctx, time.Millisecond+w.delay) {
+		return "", errPending
+	}
 	switch id := w.at(address); id {
 	case "-":
 		return "", &net.OpError{Op: "dial"}
@@ -71,7 +78,7 @@ func (w *world) pin() *Pin {
 // used checks the last endpoint first, and returns "+" for each endpoint that passes and "x" for each other endpoint.
 func used(t *testing.T, p *Pin) (result string) {
 	for i := len(p.Endpoints()) - 1; i >= 0; i-- {
-		time.Sleep(time.Millisecond)
+		time.Sleep(answerLife)
 		if p.Check(t.Context(), strconv.Itoa(i)) == nil {
 			result = "+" + result
 		} else {
@@ -145,6 +152,13 @@ func TestQuestionsAreRare(t *testing.T) {
 		if w.questions != 1 {
 			t.Errorf("%d questions for a burst of connections", w.questions)
 		}
+		for range 50 {
+			time.Sleep(time.Millisecond)
+			_ = p.Check(t.Context(), "1")
+		}
+		if w.questions != 1 {
+			t.Errorf("%d questions for a series of short connections", w.questions)
+		}
 	})
 }
 
@@ -156,6 +170,30 @@ func TestSilentEndpointDoesNotDelayTheStart(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 	})
+}
+
+func TestHandshake(t *testing.T) {
+	for name, c := range map[string]struct {
+		state          string
+		delay, timeout time.Duration
+		refused        bool
+	}{
+		"slow link":                         {state: "AAA", delay: 2 * askTimeout, timeout: 20 * time.Second},
+		"short timeout and silent endpoint": {state: "A~", timeout: firstSurveyTimeout / 2},
+		"stranger":                          {state: "BAA", timeout: time.Second, refused: true},
+		"no answer":                         {state: "~AA", timeout: time.Minute, refused: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
+			defer cancel()
+			raw, _ := net.Pipe()
+			pin := (&world{state: c.state, delay: c.delay}).pin()
+			_, _, err := pin.Credentials(insecure.NewCredentials()).ClientHandshake(ctx, "0", raw)
+			if (err != nil) != c.refused {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
 }
 
 func TestAsk(t *testing.T) {
@@ -171,7 +209,7 @@ func TestAsk(t *testing.T) {
 		pages := http.NewServeMux()
 		pages.HandleFunc(c.path, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, c.body) })
 		member := httptest.NewServer(pages)
-		if got, err := AskOnce(t.Context(), Address(member.URL), nil); got != c.want || !errors.Is(err, c.err) {
+		if got, err := Ask(t.Context(), Address(member.URL), nil); got != c.want || !errors.Is(err, c.err) {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 		member.Close()

@@ -28,7 +28,7 @@ func dialMembers(c *Config, secure func() *tls.Config, monitor *steering.Monitor
 	calls := memberCalls{monitor}
 	pin := &clusterpin.Pin{Verify: c.VerifyEndpoint, Report: func(message string) { c.Log.Warn(message) }}
 	pin.Ask = func(ctx context.Context, address string) (string, error) {
-		return clusterpin.AskOnce(ctx, address, memberTLS(c.Endpoints[0], secure))
+		return clusterpin.Ask(ctx, address, memberTLS(c.Endpoints[0], secure))
 	}
 	config := clientv3.Config{
 		Endpoints: c.Endpoints, DialTimeout: dialTimeout, TLS: secure(), Logger: zap.NewNop(),

@@ -21,9 +21,8 @@ type member struct {
 	aside bool // set aside: it failed, and hasn't answered a probe since
 	// credit decides about the next turn. The credits of the endpoints that
 	// take turns together add up to 0 between turns.
-	credit    int
-	health    *steering.Member // nil until the checks start
-	readiness *readiness
+	credit int
+	health *steering.Member // nil until the checks start
 	// foreign is true if the last response of /readyz didn't come from Holdfast. An eviction spares such a member's
 	// connections, because etcd's checks also hang during a defragmentation, whose caller must keep its connection.
 	foreign atomic.Bool

@@ -40,7 +40,6 @@ type Proxy struct {
 	pool    *pool
 	monitor *steering.Monitor
 	pin     *clusterpin.Pin
-	dial    func(ctx context.Context, address string) (net.Conn, error) // nil: TCP; for tests
 
 	work sync.WaitGroup
 	open portmux.Conns
@@ -50,14 +49,6 @@ type Proxy struct {
 // error is the listener's.
 func (p *Proxy) Run(ctx context.Context) error {
 	p.pool = newPool(p.Endpoints)
-	if p.dial == nil {
-		dialer := &net.Dialer{Timeout: dialTimeout, Control: func(_, address string, _ syscall.RawConn) error {
-			return RefuseOwnAddress(p.Listener.Addr().String(), address) // a name can resolve differently after the start
-		}}
-		p.dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return dialer.DialContext(ctx, "tcp", address)
-		}
-	}
 	var addresses []string
 	for _, e := range p.Endpoints {
 		addresses = append(addresses, e.Address)
@@ -172,6 +163,13 @@ func (p *Proxy) connect(ctx context.Context) (net.Conn, *member) {
 		}
 	}
 	return nil, nil
+}
+
+func (p *Proxy) dial(ctx context.Context, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: dialTimeout, Control: func(_, address string, _ syscall.RawConn) error {
+		return RefuseOwnAddress(p.Listener.Addr().String(), address) // a name can resolve differently after the start
+	}}
+	return dialer.DialContext(ctx, "tcp", address)
 }
 
 // dialMember connects to an endpoint, unless the endpoint belongs to another cluster.

@@ -43,15 +43,17 @@ type readiness struct {
 func (p *Proxy) followHealth(ctx context.Context) {
 	p.monitor = steering.NewMonitor(p.Log)
 	p.monitor.Off = p.IgnoreHealth
-	checks := map[string]*readiness{} // by endpoint
+	var all []*readiness
 	for _, m := range p.pool.members {
 		m.health = p.monitor.AddUnchecked(m.Address)
-		m.readiness = p.newReadiness(m)
-		checks[clusterpin.Address(m.Address)] = m.readiness
+		all = append(all, p.newReadiness(m))
 	}
-	p.pin.Ask = func(ctx context.Context, address string) (string, error) { return checks[address].cluster(ctx) }
-	for _, m := range p.pool.members {
-		r := m.readiness
+	p.pin.Ask = func(ctx context.Context, address string) (string, error) {
+		i := slices.IndexFunc(all, func(r *readiness) bool { return r.member.Address == address })
+		return all[i].cluster(ctx)
+	}
+	for _, r := range all {
+		m := r.member
 		p.work.Go(func() { _ = p.pin.Check(ctx, m.Address) }) // the first client may come only after a takeover
 		p.work.Go(func() {
 			defer r.transport.CloseIdleConnections()
@@ -99,7 +101,11 @@ func (r *readiness) cluster(ctx context.Context) (id string, err error) {
 		slices.Reverse(schemes)
 	}
 	for _, scheme := range schemes {
-		id, err = clusterpin.Ask(ctx, r.transport, scheme+"://"+r.address)
+		var secure *tls.Config
+		if scheme == "https" {
+			secure = r.transport.TLSClientConfig
+		}
+		id, err = clusterpin.Ask(ctx, r.address, secure)
 		if err == nil {
 			r.responded.Store(&scheme)
 		}

@@ -2,6 +2,7 @@ package tcpproxy
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -28,8 +29,11 @@ type webMember struct {
 	busy    atomic.Bool // the member reports an entry to apply
 	queued  atomic.Bool // requests for the report get no response
 	log     proc.Output
-	cluster atomic.Int64 // the ID in the report; 0 for none
+	cluster atomic.Int64 // the ID that new connections find in the report; 0 for none
 }
+
+// clusterKey holds the cluster ID in the context of a connection.
+type clusterKey struct{}
 
 // startWebMember starts a ready member. secure is nil for plaintext.
 func startWebMember(t *testing.T, name, address string, secure *tls.Config) *webMember {
@@ -53,7 +57,7 @@ func startWebMember(t *testing.T, name, address string, secure *tls.Config) *web
 			fmt.Fprint(w, `{"leader_id":"1","index":9,"applied":8}`)
 			return
 		}
-		if id := m.cluster.Load(); r.URL.Path == "/conditions" && id != 0 {
+		if id := r.Context().Value(clusterKey{}).(int64); r.URL.Path == "/conditions" && id != 0 {
 			fmt.Fprintf(w, `{"name":%q,"cluster_id":"%x","serving":true}`, name, id)
 			return
 		}
@@ -72,6 +76,9 @@ func startWebMember(t *testing.T, name, address string, secure *tls.Config) *web
 		<-r.Context().Done()
 	})
 	m.Server = &httptest.Server{Listener: l, TLS: secure, Config: &http.Server{Handler: handler, ErrorLog: log.New(&m.log, "", 0)}}
+	m.Config.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+		return context.WithValue(ctx, clusterKey{}, m.cluster.Load())
+	}
 	if secure == nil {
 		m.Start()
 	} else {
@@ -310,7 +317,9 @@ func TestClientsStayWithTheirCluster(t *testing.T) {
 	open := func() net.Conn { return dial(t, p.address()) }
 	old := open()
 	nameAt(old)
+	members[2].awaitChecks(t, 1)
 	members[2].cluster.Store(2)
+	members[2].awaitChecks(t, 2) // the last answer expires, and the connection of the checks stays with the former owner
 	if got := nextNames(open); len(got) != 4 || strings.Contains(got, "c") || !strings.Contains(p.log.String(), "belongs to cluster 2, not to 1") {
 		t.Errorf("%q responded after a takeover:\n%s", got, p.log)
 	}
