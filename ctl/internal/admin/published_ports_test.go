@@ -1,12 +1,18 @@
 package admin
 
 import (
+	"log/slog"
+	"net"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/proxy/tcpproxy"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -30,4 +36,25 @@ func TestStatusBehindPublishedPorts(t *testing.T) {
 		out, err = holdfast(t, "status", "--endpoints", published[0])
 		return cli.ExitCode(err) == cli.ExitUnavailable && strings.Contains(out, "connected to its peers") && !strings.Contains(out, "recover")
 	})
+}
+
+// The gateway passes each connection to another member.
+func TestStatusBehindGateway(t *testing.T) {
+	unreachable := "http://" + proc.UnusedAddress(t)
+	c := servertest.Start(t, 3, func(c *server.Config) { c.AdvertiseClientURLs = unreachable })
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	gateway := &tcpproxy.Proxy{Listener: l, RetryDelay: time.Minute, IgnoreHealth: true, Log: slog.New(slog.DiscardHandler)}
+	for i := range 3 {
+		gateway.Endpoints = append(gateway.Endpoints, tcpproxy.Endpoint{Address: strings.TrimPrefix(c.Config(i).ListenClientURLs, "http://")})
+	}
+	var work sync.WaitGroup
+	t.Cleanup(work.Wait)
+	work.Go(func() { _ = gateway.Run(t.Context()) })
+	out, _ := holdfast(t, "status", "--endpoints", l.Addr().String())
+	if strings.Count(out, l.Addr().String()) != 1 || strings.Contains(out, "swapped") || strings.Contains(out, "recover") {
+		t.Errorf("want one row for the gateway, and no alarm:\n%s", out)
+	}
 }

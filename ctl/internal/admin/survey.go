@@ -37,7 +37,11 @@ func (s surveyor) survey(ctx context.Context, known []*pb.Member) (rows []member
 	}
 	eachRow(rows, func(r *memberStatus) { s.ask(ctx, r) })
 	reference := chooseReference(rows)
-	reference.lists = s.flags.ResolveClientURLs(ctx, reference.lists, reference.Endpoint)
+	occupants := map[string]conn.Occupant{}
+	for _, r := range rows {
+		occupants[r.Endpoint] = conn.Occupant{History: conn.History{Cluster: r.Cluster, Lineage: r.Lineage}, Member: r.ID}
+	}
+	reference.lists = s.flags.ResolveAmong(ctx, reference.lists, occupants, reference.Endpoint)
 	if reference.lists == nil {
 		reference = memberStatus{lists: known}
 		for _, r := range rows {

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
 // A client URL with an unspecified host, as in http://0.0.0.0:2379, leads to the machine that dials the URL. That is
@@ -24,16 +25,22 @@ const acceptTimeout = time.Second
 // supplied the list. The URLs stay as advertised unless a peer host or a given endpoint reaches a member that its
 // advertised URL doesn't.
 func (f *Flags) ResolveClientURLs(ctx context.Context, members []*pb.Member, endpoints ...string) []*pb.Member {
+	return f.ResolveAmong(ctx, members, nil, endpoints...)
+}
+
+// ResolveAmong is ResolveClientURLs for a caller that has already asked the given endpoints in known. A proxy would
+// pass a second question to another member.
+func (f *Flags) ResolveAmong(ctx context.Context, members []*pb.Member, known map[string]Occupant, endpoints ...string) []*pb.Member {
 	local := sync.OnceValue(func() bool {
 		return !slices.ContainsFunc(endpoints, func(e string) bool { return !onThisMachine(e) })
 	})
-	return f.atGivenEndpoints(ctx, resolveClientURLs(ctx, members, local, accepts))
+	return f.atGivenEndpoints(ctx, resolveClientURLs(ctx, members, local, accepts), known)
 }
 
 // atGivenEndpoints matches the given endpoints to the members by ID, as is needed behind published ports. A member keeps
 // an advertised URL that leads to it, because the given endpoint may be a proxy, which next chooses another member.
-func (f *Flags) atGivenEndpoints(ctx context.Context, members []*pb.Member) []*pb.Member {
-	ctx, cancel := halfOfDeadline(ctx)
+func (f *Flags) atGivenEndpoints(ctx context.Context, members []*pb.Member, known map[string]Occupant) []*pb.Member {
+	ctx, cancel := ctxtime.Half(ctx)
 	defer cancel()
 	matched := slices.Clone(members)
 	var mu sync.Mutex
@@ -44,8 +51,11 @@ func (f *Flags) atGivenEndpoints(ctx context.Context, members []*pb.Member) []*p
 			continue // if another member responds there, status must show that their disks are swapped
 		}
 		work.Go(func() {
-			given := f.occupantAt(ctx, f.config, endpoint)
-			i := slices.IndexFunc(members, func(m *pb.Member) bool { return strconv.FormatUint(m.ID, 16) == given.member })
+			given, ok := known[endpoint]
+			if !ok {
+				given = f.occupantAt(ctx, ForEndpoint(f.config, endpoint), publicTimeout)
+			}
+			i := slices.IndexFunc(members, func(m *pb.Member) bool { return strconv.FormatUint(m.ID, 16) == given.Member })
 			if i < 0 || len(members[i].ClientURLs) == 0 || f.leadsTo(ctx, members[i].ClientURLs[0], given) {
 				return
 			}
@@ -59,39 +69,18 @@ func (f *Flags) atGivenEndpoints(ctx context.Context, members []*pb.Member) []*p
 	return matched
 }
 
-// occupant is the member at an address. Each ID is empty if it is unknown.
-type occupant struct {
-	History
-	member string
-}
-
-func (f *Flags) occupantAt(ctx context.Context, config clientv3.Config, endpoint string) (o occupant) {
-	ctx, cancel := context.WithTimeout(ctx, publicTimeout)
-	defer cancel()
-	o.History, o.member = f.historyAt(ctx, ForEndpoint(config, endpoint))
-	return o
-}
-
 // leadsTo reports whether an advertised URL accepts connections, and isn't known to lead to another member than wanted.
 // The URL may lead to another cluster, so it gets no credentials.
-func (f *Flags) leadsTo(ctx context.Context, url string, wanted occupant) bool {
+func (f *Flags) leadsTo(ctx context.Context, url string, wanted Occupant) bool {
 	if !accepts(ctx, url) {
 		return false
 	}
-	found := f.occupantAt(ctx, anonymous(f.config), url)
-	return !found.ForeignTo(wanted.History) && !Differ(found.member, wanted.member)
-}
-
-// halfOfDeadline limits checks, because a silent host must leave time for the command's own request.
-func halfOfDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if deadline, ok := ctx.Deadline(); ok {
-		return context.WithTimeout(ctx, time.Until(deadline)/2)
-	}
-	return ctx, func() {}
+	found := f.occupantAt(ctx, ForEndpoint(anonymous(f.config), url), publicTimeout)
+	return !found.ForeignTo(wanted.History) && !Differ(found.Member, wanted.Member)
 }
 
 func resolveClientURLs(ctx context.Context, members []*pb.Member, local func() bool, accepts func(context.Context, string) bool) []*pb.Member {
-	ctx, cancel := halfOfDeadline(ctx)
+	ctx, cancel := ctxtime.Half(ctx) // a silent host must leave time for the command's own request
 	defer cancel()
 	resolved := slices.Clone(members)
 	helps := make([]bool, len(members))

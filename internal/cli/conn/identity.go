@@ -28,7 +28,7 @@ type identity struct {
 
 // identifyAll returns the identity of each endpoint that responds in time.
 func (f *Flags) identifyAll(ctx context.Context, config clientv3.Config, earlier, last []string) map[string]*identity {
-	asking, cancel := context.WithTimeout(ctx, f.Timeout)
+	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := map[string]*identity{}
 	var mu sync.Mutex
@@ -42,7 +42,7 @@ func (f *Flags) identifyAll(ctx context.Context, config clientv3.Config, earlier
 		}
 		single := ForEndpoint(config, endpoint)
 		work.Go(func() {
-			history, _ := f.historyAt(asking, single)
+			history := f.occupantAt(asking, single, f.Timeout).History
 			if history.Cluster == "" {
 				return
 			}
@@ -56,22 +56,29 @@ func (f *Flags) identifyAll(ctx context.Context, config clientv3.Config, earlier
 	return found
 }
 
-// historyAt prefers the public report, which needs neither a password nor a quorum. The results, of which member
-// is the ID in hexadecimal, are empty after a failure.
-func (f *Flags) historyAt(ctx context.Context, single clientv3.Config) (h History, member string) {
+// Occupant is the member at an address. Each ID is hexadecimal, or empty if it is unknown.
+type Occupant struct {
+	History
+	Member string
+}
+
+// occupantAt prefers the public report, which needs neither a password nor a quorum.
+func (f *Flags) occupantAt(ctx context.Context, single clientv3.Config, timeout time.Duration) (o Occupant) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	if report := f.FetchReport(ctx, single.TLS, single.Endpoints[0]); report != nil {
-		return HistoryOf(report), report.Member
+		return Occupant{HistoryOf(report), report.Member}
 	}
 	_ = f.ask(ctx, single, func(ctx context.Context, cc *grpc.ClientConn) error {
 		var header metadata.MD
 		resp, err := pb.NewMaintenanceClient(cc).Status(ctx, &pb.StatusRequest{}, grpc.Header(&header))
 		if err == nil {
-			h = History{strconv.FormatUint(resp.Header.GetClusterId(), 16), strings.Join(header.Get("holdfast-lineage"), "")}
-			member = strconv.FormatUint(resp.Header.GetMemberId(), 16)
+			o.History = History{strconv.FormatUint(resp.Header.GetClusterId(), 16), strings.Join(header.Get("holdfast-lineage"), "")}
+			o.Member = strconv.FormatUint(resp.Header.GetMemberId(), 16)
 		}
 		return err
 	})
-	return h, member
+	return o
 }
 
 func (f *Flags) membersAt(ctx context.Context, single clientv3.Config) (list *pb.MemberListResponse, err error) {

@@ -94,7 +94,7 @@ func TestStartingMemberIsNotAnotherCluster(t *testing.T) {
 	}))
 	defer member.Close()
 	f := Flags{Timeout: time.Minute}
-	if got, _ := f.historyAt(t.Context(), clientv3.Config{Endpoints: []string{member.URL}}); got != (History{}) {
+	if got := f.occupantAt(t.Context(), clientv3.Config{Endpoints: []string{member.URL}}, f.Timeout).History; got != (History{}) {
 		t.Errorf("got %+v, want no identity, so that the list of members decides", got)
 	}
 }
