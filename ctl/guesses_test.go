@@ -37,7 +37,7 @@ var wrongGuesses = []struct {
 	{"get -keys /app/", 64, "--prefix --keys-only", "get --prefix --keys-only /app/"},
 	{"get --detailed k", 64, "-o json", "get k -o json"},
 	{"get -format=json k", 64, "-o json", "get k -o json"},
-	{"get -output=json k", 64, "for the flag --output, write two dashes", "get --output=json k"},
+	{"get -output=json k", 64, "for a long flag, write two dashes", "get --output=json k"},
 	{"status --http-addr x", 64, "--endpoints HOST:PORT", "status"},
 	{"ui", 64, `"holdfast console"`, "console --help"},
 	{"agent -dev", 64, `"holdfast local"`, "local --help"},

@@ -75,6 +75,8 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 		"put k v -dryrun --help":             "would be read as -d ryrun",
 		"backup s3://bucket/dir":             `"s3:" begins a URL`,
 		"backup host:/dir":                   `"host:" begins a URL`,
+		"backup user@vault:archive":          `"user@vault:" begins a URL`,
+		"snapshot save -":                    "can't be written to standard output",
 		"snapshot save gs://bucket/a.db":     "begins a URL",
 		"migrate prepare s3://bucket/dir":    "begins a URL",
 		"support --file s3://bucket/a":       "begins a URL",
@@ -105,6 +107,7 @@ func TestNearMissesWork(t *testing.T) {
 		{"kv export /env -o properties", "export the prefix /env/"},
 		{"put s3://key s3://value", "revision 5"},
 		{"backup ./s3://dir", "s3:"},
+		{"snapshot save 2027-01-05T12:30:00.db", "12:30"},
 		{"export x.yaml", `"holdfastd kv export PREFIX`},
 		{"import x.yaml --data-dir d", `"holdfastd kv import FILE"`}, // succeeds, so the file is still a snapshot
 	} {

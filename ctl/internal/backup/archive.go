@@ -90,16 +90,13 @@ func newArchiveExport() *cobra.Command {
 for "holdfast restore", "holdfast import" or "etcdutl snapshot restore". To restore a cluster of
 several members, export the point once, and restore that file on every member.`,
 		Example: `  holdfast archive export /var/backups/archive point.db --to-time "10m ago"`,
-		Args:    cli.ExactArgs(2),
+		Args:    outputArgs(2),
 	}
 	var target archive.Target
 	archiveflag.BindTarget(cmd, &target)
 	skipHashes := cmd.Flags().Bool("skip-hash-check", false, "accept a replay that differs from the state hashes that a faulty member reported")
 	return readsArchive(cmd, func(a *archiveflag.Reader, out *cli.Printer, args []string) error {
 		file := args[1]
-		if file == "-" {
-			return cli.ExitWith(cli.ExitUsage, errors.New("a snapshot can't be written to standard output: pass a file name"))
-		}
 		if _, err := os.Lstat(file); err == nil {
 			return fmt.Errorf("%s already exists: choose another name", file)
 		}

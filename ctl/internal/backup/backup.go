@@ -80,7 +80,7 @@ revision is lower than the previous backup's, or the endpoints have different hi
 		Example: `  holdfast backup /var/backups/holdfast
   holdfast backup --keep 48 --endpoints 10.0.0.1:2379,10.0.0.2:2379 /mnt/backups
   holdfast backup --follow /var/backups/archive --keep-for 14d`,
-		Args: cli.ExactArgs(1),
+		Args: outputArgs(1),
 	}
 	f.Bind(cmd)
 	continuous.bind(cmd)

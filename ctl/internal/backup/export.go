@@ -35,7 +35,7 @@ is complete, verified and synced to disk.
 ` + sourceHelp,
 		Example: `  holdfast export backup.db
   etcdutl snapshot status backup.db`,
-		Args: cli.ExactArgs(1),
+		Args: outputArgs(1),
 	}
 	f.Bind(cmd)
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
@@ -171,4 +171,14 @@ func (t *tailHash) check() error {
 		return errors.New("the snapshot was damaged in transit: its SHA-256 doesn't match")
 	}
 	return nil
+}
+
+// outputArgs accepts n arguments, of which the last names the command's output.
+func outputArgs(n int) cobra.PositionalArgs {
+	return cobra.MatchAll(cli.ExactArgs(n), func(_ *cobra.Command, args []string) error {
+		if args[n-1] == "-" {
+			return errors.New("a snapshot can't be written to standard output: pass a path")
+		}
+		return nil
+	})
 }

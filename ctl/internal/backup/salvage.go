@@ -33,7 +33,7 @@ with the same history, use the most up-to-date one according to "holdfast recove
 		Example: `  holdfast salvage /var/lib/holdfast saved.db
   holdfast salvage /var/lib/holdfast/set-aside/1 saved.db
   holdfast import saved.db --data-dir /var/lib/holdfast-new`,
-		Args: cli.ExactArgs(2),
+		Args: outputArgs(2),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&walDir, "wal-dir", "", "the member's --wal-dir, if set")

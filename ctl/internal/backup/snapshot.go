@@ -25,7 +25,7 @@ func newSnapshot() *cobra.Command {
 		Example: "  holdfast snapshot save backup.db",
 	}
 	var f conn.ClientFlags
-	save := &cobra.Command{Use: "save FILE", Short: "Save a snapshot like export, but replace an existing FILE", Args: cli.ExactArgs(1)}
+	save := &cobra.Command{Use: "save FILE", Short: "Save a snapshot like export, but replace an existing FILE", Args: outputArgs(1)}
 	f.Bind(save)
 	save.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		got, err := connectAndExport(cmd, &f.Flags, args[0], true)

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
@@ -41,6 +43,7 @@ Exit codes: 0 after SUCCESS and also after FAILURE, as in etcdctl; 1 the request
 type txnFlags struct {
 	conn.ClientFlags
 	interactive bool
+	yes         bool
 }
 
 func newTxn() *cobra.Command {
@@ -63,6 +66,7 @@ func newTxn() *cobra.Command {
 	f.Bind(cmd)
 	cmd.Flag("output").Usage = "output format: text, json or fields ($HOLDFAST_WRITE_OUT)"
 	cmd.Flags().BoolVarP(&f.interactive, "interactive", "i", false, "print a heading before each list, also without a terminal")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "accept a del whose prefix is empty or only \"/\"")
 	return cmd
 }
 
@@ -81,6 +85,10 @@ func (f *txnFlags) run(cmd *cobra.Command, _ []string) error {
 	txn, err := f.read(cmd)
 	if err != nil {
 		return cli.ExitWith(cli.ExitData, fmt.Errorf("nothing was sent: %w", err))
+	}
+	if slices.ContainsFunc(slices.Concat(txn.Success, txn.Failure), deletesRoot) && !f.yes &&
+		!guard.Confirm(cmd, openTerminal(cmd, false), "A del can cover the whole store. Run the transaction?", false) {
+		return errors.New("nothing was sent, because a del can cover the whole store: correct its prefix, or pass --yes")
 	}
 	return withStore(cmd.Context(), &f.Flags, config, func(ctx context.Context, store keyspace.Store) error {
 		resp, err := store.Txn(ctx, txn)
@@ -115,4 +123,11 @@ func (f *txnFlags) read(cmd *cobra.Command) (*pb.TxnRequest, error) {
 		return nil, errors.New("--count-only needs another output format: add -o json or -o fields")
 	}
 	return txn, nil
+}
+
+// deletesRoot reports whether a request deletes a prefix that names nothing, as one from a script's unset variable does.
+func deletesRoot(op *pb.RequestOp) bool {
+	request := op.GetRequestDeleteRange()
+	prefix := strings.TrimPrefix(string(request.GetKey()), "\x00") // the lowest key stands for the empty prefix
+	return guard.IsRoot(prefix) && string(request.GetRangeEnd()) == clientv3.GetPrefixRangeEnd(prefix)
 }

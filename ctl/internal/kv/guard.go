@@ -51,7 +51,7 @@ func (f *changeFlags) doubt(t target, p *keyspace.Plan) error {
 		return cli.ExitWith(cli.ExitData, errors.New("the keys would probably not be as intended: correct the cause of the warning, or accept it with --yes"))
 	}
 	if len(p.Expiring) > 0 && (t.Rollback || !f.leased) { // with --leased, an import is meant for keys with a lease
-		return fmt.Errorf("%s would still expire: remove the lease with holdfast put, or accept it with --yes", count(len(p.Expiring), "key"))
+		return fmt.Errorf("%s would still expire: remove the lease with holdfast put, or accept the expiry with --yes; only --leased changes a key that has a lease", count(len(p.Expiring), "key"))
 	}
 	for _, scope := range t.Keys {
 		if _, found := slices.BinarySearch(p.Leased, scope.Key); found && !scope.Prefix {

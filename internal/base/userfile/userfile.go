@@ -7,16 +7,20 @@ import (
 	"io"
 	"os"
 	"strings"
+	"unicode"
 )
 
-// CheckLocal returns an error for a URL such as s3://bucket, and for scp's host:/dir. The operating system would take
-// the start for the name of a local directory.
+// CheckLocal returns an error for a URL such as s3://bucket, and for host:dir, which scp, rsync and rclone take for a
+// path on another machine. The operating system would take the start for a part of a local name. A digit after the first
+// colon is more likely a time, as in backup-12:30.db.
 func CheckLocal(path string) error {
-	first, _, found := strings.Cut(path, "/")
-	if !found || !strings.HasSuffix(first, ":") || len(first) <= len("C:") {
+	first, rest, found := strings.Cut(path, ":")
+	isDrive := len(first) <= len("C")
+	isTime := rest != "" && unicode.IsDigit(rune(rest[0]))
+	if !found || isDrive || isTime || strings.ContainsAny(first, `/\`) {
 		return nil
 	}
-	return fmt.Errorf("%q begins a URL or a path on another machine: pass a local path, and copy the files with another tool; a local path with this name begins with ./", first)
+	return fmt.Errorf("%q begins a URL or a path on another machine: pass a local path, and copy the files with another tool; a local path with this name begins with ./", first+":")
 }
 
 // bytesMax is the limit of Read.

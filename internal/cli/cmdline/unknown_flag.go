@@ -126,7 +126,7 @@ func checkDashes(root *cobra.Command, args []string) error {
 			continue
 		}
 		if cmd.Flags().Lookup(name[1:]) != nil || short.Name == "discovery-srv" && !strings.Contains(name, ".") {
-			return fmt.Errorf("%s would be read as %s %s; for the flag -%[1]s, write two dashes", name, name[:2], name[2:])
+			return fmt.Errorf("%s would be read as %s %s; for a long flag, write two dashes", name, name[:2], name[2:])
 		}
 	}
 	return nil

@@ -39,7 +39,7 @@ func TestTxnMatchesEtcdctl(t *testing.T) {
 	for _, flags := range []string{"-i", "-w json", "-w fields"} {
 		t.Run(flags, func(t *testing.T) {
 			t.Parallel()
-			ours := txnRunner(t, serverBinary, flags)
+			ours := txnRunner(t, serverBinary, flags+" --yes") // the last transaction deletes all keys
 			theirs := txnRunner(t, etcdctlBinary, flags)
 			succeeded := 0
 			for _, input := range transactions {
