@@ -319,7 +319,7 @@ func TestClientsStayWithTheirCluster(t *testing.T) {
 	nameAt(old)
 	members[2].awaitChecks(t, 1)
 	members[2].cluster.Store(2)
-	members[2].awaitChecks(t, 2) // the last answer expires, and the connection of the checks stays with the former owner
+	members[0].awaitChecks(t, 2) // the last answer expires, and the connections of the checks stay with the former owner
 	if got := nextNames(open); len(got) != 4 || strings.Contains(got, "c") || !strings.Contains(p.log.String(), "belongs to cluster 2, not to 1") {
 		t.Errorf("%q responded after a takeover:\n%s", got, p.log)
 	}
