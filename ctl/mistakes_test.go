@@ -73,6 +73,7 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 
 		"del k -dry-run --help":              "write two dashes", // --help prevents a DNS query if the check fails
 		"put k v -dryrun --help":             "would be read as -d ryrun",
+		"del k --prefix -dryrun --help":      "would be read as -d ryrun",
 		"backup s3://bucket/dir":             `"s3:" begins a URL`,
 		"backup host:/dir":                   `"host:" begins a URL`,
 		"backup user@vault:archive":          `"user@vault:" begins a URL`,
@@ -102,6 +103,7 @@ func TestNearMissesWork(t *testing.T) {
 		{"get n --rev 2 -w json", `"value":"-5"`},
 		{"--command-timeout 1m -w json --insecure-skip-tls-verify=false get n", `"value":"6"`},
 		{"--timeout=1m user list -w json", `{"header":`},
+		{"user add ann --new-user-password -dQ3x_Zk", "ann"},
 		{"member list -w table", "  PEER URLS  "},
 		{"put /env/A 1", "revision 4"},
 		{"kv export /env -o properties", "export the prefix /env/"},

@@ -110,9 +110,10 @@ func explainServerFlag(err error) error {
 }
 
 // checkDashes refuses a long flag with one dash that pflag accepts as a shorthand with a value: -dry-run is -d ry-run.
-// The value of -d is a domain, so a word without a dot is such a flag even if the command lacks that flag.
+// The value of -d is a domain, so a word without a dot is such a flag even if the command lacks that flag, unless the word
+// is another flag's value, such as a random password.
 func checkDashes(root *cobra.Command, args []string) error {
-	for _, arg := range args {
+	for i, arg := range args {
 		if arg == "--" {
 			break
 		}
@@ -125,9 +126,15 @@ func checkDashes(root *cobra.Command, args []string) error {
 		if cmd.DisableFlagParsing || short == nil || short.NoOptDefVal != "" {
 			continue
 		}
-		if cmd.Flags().Lookup(name[1:]) != nil || short.Name == "discovery-srv" && !strings.Contains(name, ".") {
+		isValue := i > 0 && takesValue(cmd.Flags(), args[i-1])
+		if cmd.Flags().Lookup(name[1:]) != nil || short.Name == "discovery-srv" && !strings.Contains(name, ".") && !isValue {
 			return fmt.Errorf("%s would be read as %s %s; for a long flag, write two dashes", name, name[:2], name[2:])
 		}
 	}
 	return nil
+}
+
+// takesValue reports whether arg is a flag whose value is the next argument.
+func takesValue(flags *pflag.FlagSet, arg string) bool {
+	return len(operands(flags, []string{arg, "value"})) == 0
 }
