@@ -41,6 +41,8 @@ type ImportOptions struct {
 	// MovableFolder makes an import keep the snapshot in the folder "member" until the first start. As after
 	// "etcdutl snapshot restore", that folder alone then restores the member in another data directory.
 	MovableFolder bool
+	// TempDir receives the temporary directory of RehearseImport. The default is the system's directory.
+	TempDir string
 	// Progress, if not nil, receives a line at the start of each phase.
 	Progress io.Writer
 	// Point, if not nil, supplies the data. The file name is then the name of the archive.

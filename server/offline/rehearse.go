@@ -26,7 +26,7 @@ func RehearseImport(cfg settings.Config, file string, o ImportOptions) (got Impo
 	backlog, database := datadir.ReadBacklog(file, in.set.WALDir), file
 	readable, checksum := interchange.Readable(file, o.Unchecked)
 	if o.Point != nil || !readable {
-		scratch, err := os.MkdirTemp("", "holdfast-import-")
+		scratch, err := os.MkdirTemp(o.TempDir, "holdfast-import-")
 		if err != nil {
 			return got, err
 		}

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"errors"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -81,10 +82,32 @@ func importError(err error) error {
 
 // rehearse describes a usable file even if the import would be refused for another reason.
 func (f *snapshotFlags) rehearse(cmd *cobra.Command, cfg server.Config, file string, p *cli.Printer) error {
-	got, err := offline.RehearseImport(cfg, file, f.options)
+	got, err := rehearseImport(cmd, cfg, file, f.options)
 	if got == (offline.Imported{}) {
 		return importError(err)
 	}
 	f.warnFewerMembers(cmd, got)
 	return errors.Join(printRehearsal(p, got, reportImport(cmd, cfg, got)), importError(err))
+}
+
+// rehearseImport removes the temporary copy of the store also after a signal. It then abandons the rehearsal, because a
+// read from a pipe can't be canceled.
+func rehearseImport(cmd *cobra.Command, cfg server.Config, file string, o offline.ImportOptions) (offline.Imported, error) {
+	ctx, stop := cli.UntilSignal(cli.CommandContext(cmd))
+	defer stop()
+	o.TempDir, _ = os.MkdirTemp("", "holdfast-") // a failure matters only if the file needs a copy, which then fails too
+	defer os.RemoveAll(o.TempDir)
+	var got offline.Imported
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		got, err = offline.RehearseImport(cfg, file, o)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return got, err
+	case <-ctx.Done():
+		return offline.Imported{}, errors.New("the command was interrupted, and has changed nothing")
+	}
 }

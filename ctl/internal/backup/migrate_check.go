@@ -41,7 +41,7 @@ the new cluster has fewer members, or if FILE has an alarm. It leaves no file be
 		if err := errors.Join(cfg.Check(), checkCertificates(cfg.ClientTLS), checkCertificates(cfg.PeerTLS)); err != nil {
 			return cli.ExitWith(cli.ExitConfig, err)
 		}
-		got, err := offline.RehearseImport(cfg, file, f.options)
+		got, err := rehearseImport(cmd, cfg, file, f.options)
 		if err != nil {
 			return importError(err)
 		}
