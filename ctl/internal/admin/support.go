@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -63,7 +64,7 @@ func newSupport() *cobra.Command {
 		findings := &bytes.Buffer{}
 		d := &doctor{flags: &f.ClientFlags, config: set.Config, defaults: hasDefaults(set), out: &cli.Printer{W: findings}, notes: findings, showLinks: true}
 		d.examine(cmd.Context())
-		names, err := packSupport(file, d, set, findings.Bytes(), append(logFiles(set.Config.LogOutputs), logs...), cmd.InOrStdin())
+		names, err := packSupport(file, d, set, findings.Bytes(), logs, cmd.InOrStdin())
 		if err != nil {
 			return err
 		}
@@ -97,8 +98,14 @@ func packSupport(file string, d *doctor, set *options.Set, findings []byte, logs
 	for _, page := range d.pages {
 		p.add("metrics-"+fileName(page.member)+".txt", page.text)
 	}
-	for i, log := range logs {
-		p.add(fmt.Sprintf("log-%d-%s.txt", i+1, fileName(filepath.Base(log))), readLog(log, stdin))
+	for i, log := range append(logFiles(set.Config.LogOutputs), logs...) {
+		content, err := readLog(log, stdin)
+		if err != nil && slices.Contains(logs, log) {
+			return nil, fmt.Errorf("--log: %w; correct the path, or pipe the log to --log -", err)
+		} else if err != nil { // a member that can't start may have no log
+			content = fmt.Appendln(content, err)
+		}
+		p.add(fmt.Sprintf("log-%d-%s.txt", i+1, fileName(filepath.Base(log))), content)
 	}
 	err = errors.Join(p.err, p.tar.Close(), zip.Close())
 	if err != nil {
@@ -162,13 +169,13 @@ func listFiles(dirs ...string) []byte {
 // logBytesMax is how much of a log's end is packed.
 const logBytesMax = 32 << 20
 
-// readLog returns the end of a log without what clients have written. An error stands in its place.
-func readLog(name string, stdin io.Reader) []byte {
+// readLog returns the end of a log without what clients have written.
+func readLog(name string, stdin io.Reader) ([]byte, error) {
 	source := stdin
 	if name != "-" {
 		file, err := os.Open(name)
 		if err != nil {
-			return []byte(err.Error() + "\n")
+			return nil, err
 		}
 		defer file.Close()
 		if info, err := file.Stat(); err == nil && info.Size() > logBytesMax {
@@ -184,11 +191,11 @@ func readLog(name string, stdin io.Reader) []byte {
 		if b.Len() > 2*logBytesMax { // standard input has no end to seek
 			b.Next(b.Len() - logBytesMax)
 		}
-		if err != nil && !errors.Is(err, io.EOF) {
-			fmt.Fprintln(&b, err)
+		if errors.Is(err, io.EOF) {
+			return b.Bytes(), nil
 		}
 		if err != nil {
-			return b.Bytes()
+			return b.Bytes(), err
 		}
 	}
 }

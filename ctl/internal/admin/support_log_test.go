@@ -2,11 +2,14 @@ package admin
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/options"
 )
 
 func TestLogLinesLoseTheirKeys(t *testing.T) {
@@ -34,9 +37,22 @@ func TestLogLinesLoseTheirKeys(t *testing.T) {
 		if want == same {
 			want = line
 		}
-		if got := string(readLog("-", strings.NewReader(line+"\n"))); got != want+"\n" {
+		if got, err := readLog("-", strings.NewReader(line+"\n")); err != nil || string(got) != want+"\n" {
 			t.Errorf("%s\n got %s want %s", line, got, want)
 		}
+	}
+}
+
+func TestOnlyAMembersOwnLogMayBeMissing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	set := options.New()
+	set.Config.LogOutputs = "own.log"
+	d := &doctor{config: set.Config}
+	if _, err := packSupport("a.tar.gz", d, set, nil, []string{"typo.log"}, nil); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("with a missing file of --log: got %v; want a refusal", err)
+	}
+	if _, err := packSupport("a.tar.gz", d, set, nil, nil, nil); err != nil {
+		t.Errorf("with a missing file of --log-outputs: %v", err)
 	}
 }
 
@@ -44,7 +60,7 @@ func TestLogAsWindowsSavesIt(t *testing.T) {
 	const line = `{"level":"info","msg":"ready"}`
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(line+"\r\n", ""), "\x00") + "\x00"
 	for _, log := range []string{"\ufeff" + line + "\r\n", utf16} {
-		if got := string(readLog("-", strings.NewReader(log))); got != line+"\n" {
+		if got, err := readLog("-", strings.NewReader(log)); err != nil || string(got) != line+"\n" {
 			t.Errorf("%q: got %q", log, got)
 		}
 	}
