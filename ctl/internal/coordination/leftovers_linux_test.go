@@ -34,10 +34,12 @@ func TestOnlyALocksDaemonOutlivesItsJob(t *testing.T) {
 	}
 }
 
-// The shell's earlier child becomes a child of elect, but is no part of the job.
+// The shell's earlier child becomes a child of elect, but is no part of the job. Nor is a group that it creates later.
 func TestEarlierChildIsLeftAlone(t *testing.T) {
 	f := start(t, 1)
-	script := `exec 8<&0; setsid sh -c 'touch left; exec cat <&8' & until [ -e left ]; do sleep .1; done; exec "$0" elect e v -- true`
+	script := `exec 8<&0; mkfifo left started created
+setsid sh -c ': >left; : <started; timeout 1h sh -c ": >created; exec cat <&8"; :' &
+: <left; exec "$0" elect e v -- sh -c ': >started; : <created'`
 	near, far := connection()
 	p := f.launch(exec.Command("sh", "-c", script, must(os.Executable())), near, far)
 	p.exits(0)

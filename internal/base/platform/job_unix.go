@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,13 +28,14 @@ import (
 type Job struct {
 	Exited      chan int // receives the command's exit code, or 128 plus the number of the signal that killed it
 	group       int
-	terminal    int       // file descriptor, or -1
-	lender      int       // the process group to which the terminal returns
-	sentinel    *sentinel // runs until the command's exit, at the latest from the handover of the terminal
-	lent        bool      // the job has got the terminal
-	guard       *guard    // nil without a shell
-	exited      bool      // the command was reaped
-	interrupted bool      // SIGINT killed the sentinel after the handover
+	terminal    int         // file descriptor, or -1
+	lender      int         // the process group to which the terminal returns
+	sentinel    *sentinel   // runs until the command's exit, at the latest from the handover of the terminal
+	lent        bool        // the job has got the terminal
+	guard       *guard      // nil without a shell
+	exited      bool        // the command was reaped
+	interrupted bool        // SIGINT killed the sentinel after the handover
+	emptied     atomic.Bool // the group has ended, so its ID can become another group's while strays remain
 	strays
 }
 
@@ -188,7 +190,11 @@ func foreground(fd int) int {
 }
 
 // Signal sends a signal to the job's group.
-func (j *Job) Signal(s syscall.Signal) { _ = syscall.Kill(-j.group, s) }
+func (j *Job) Signal(s syscall.Signal) {
+	if !j.emptied.Load() {
+		_ = syscall.Kill(-j.group, s)
+	}
+}
 
 // Reload sends SIGHUP, SIGUSR1 or SIGUSR2 to the command alone, because a server handles those signals, but its workers
 // would die. It returns false, and sends nothing, for any other signal, and for the SIGHUP of a terminal that has hung up.
@@ -199,7 +205,13 @@ func (j *Job) Reload(s syscall.Signal) bool {
 }
 
 // Running reports whether any process of the job's group remains.
-func (j *Job) Running() bool { return !errors.Is(syscall.Kill(-j.group, 0), syscall.ESRCH) }
+func (j *Job) Running() bool {
+	if !j.emptied.Load() && errors.Is(syscall.Kill(-j.group, 0), syscall.ESRCH) {
+		j.emptied.Store(true)
+		j.guard.cover(0)
+	}
+	return !j.emptied.Load()
+}
 
 // Processes returns the name and ID of each process of the job, as in "gzip (812)". It returns nil on a system without
 // Linux's /proc, and can block.

@@ -16,9 +16,11 @@ import (
 const (
 	awaitCtrlC      = "trap '' HUP QUIT TERM USR1 USR2; read holdfast_awaits_ctrl_c"
 	awaitStopSignal = "trap '' USR1 USR2; trap 'exit 131' QUIT; read holdfast_awaits_a_signal"
+	// Each line of the input names the group, and an empty line dismisses the guard.
 	// $1 is the mark. The search is repeated, because a process can fork before its signal arrives.
-	killAbandoned = `trap '' HUP INT QUIT TERM; read group; read holdfast_still_runs && exit
-[ "$group" ] && kill -s KILL -- "-$group"
+	killAbandoned = `trap '' HUP INT QUIT TERM; group=0
+while read holdfast_guards; do group=$holdfast_guards; [ "$group" ] || exit; done
+[ "$group" = 0 ] || kill -s KILL -- "-$group"
 for round in 1 2 3 4 5 6 7 8 9 10; do
 	[ "$1" ] && files=$(grep -lsF "$1" /proc/[0-9]*/environ; :) && [ "$files" ] || exit
 	for file in $files; do id=${file#/proc/}; kill -s KILL -- "-${id%/*}" "${id%/*}"; done
@@ -82,7 +84,7 @@ func markDescendants(cmd *exec.Cmd) string {
 	return mark
 }
 
-// cover names the group to kill.
+// cover names the group to kill, or 0 for none.
 func (g *guard) cover(group int) {
 	if g != nil {
 		fmt.Fprintln(g.input, group)
@@ -92,7 +94,7 @@ func (g *guard) cover(group int) {
 // dismiss ends the guard, and leaves the group alone.
 func (g *guard) dismiss() {
 	if g != nil {
-		fmt.Fprint(g.input, "\n\n") // the first line stands for a group that cover hasn't named
+		fmt.Fprintln(g.input)
 		(*sentinel)(g).stop()
 	}
 }

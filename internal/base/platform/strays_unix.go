@@ -37,9 +37,16 @@ func descendants() []process {
 // processes lists the job. Another user's process is left out, because no signal could end the wait for that process.
 func (j *Job) processes(daemons bool) []process {
 	own, _ := unix.Getsid(0)
-	return slices.DeleteFunc(descendants(), func(p process) bool {
+	table, earlier := descendants(), map[int]bool{}
+	for _, p := range table {
+		if j.foreign[p.group] && p.id != os.Getpid() {
+			earlier[p.id] = true
+		}
+	}
+	addDescendants(earlier, table) // an earlier child can create groups at any time
+	return slices.DeleteFunc(table, func(p process) bool {
 		session, _ := unix.Getsid(p.id)
-		foreign := j.foreign[p.group] || p.group <= 1 // a signal to -1 would reach all processes
+		foreign := j.foreign[p.group] || earlier[p.id] || p.group <= 1 // a signal to -1 would reach all processes
 		return p.zombie || foreign || session != own && !daemons || syscall.Kill(p.id, 0) != nil
 	})
 }
