@@ -12,10 +12,6 @@ type PeerReport struct {
 	// a peer refuses the connection without reporting Commit, so this member can't tell which candidates are up to
 	// date. This member neither votes nor campaigns until the peer's next report, or until the leader changes.
 	Excludes bool
-	// Resumed is true if the peer's log records a decision to resume the cluster from rolled-back disks, and
-	// this member's log does not. The peer's data loss is then expected. This member discards its record of the
-	// peer's earlier durable state ([PeerMark]) so that it does not reject the peer.
-	Resumed bool
 	// ReadsLineage is true if the peer's release can decode log entries that contain a [Lineage] or a
 	// [Stamp].
 	ReadsLineage bool
@@ -67,9 +63,6 @@ func (n *Node) Report(r PeerReport) {
 		return old.ID == r.ID || len(w.list) >= MembersMax && !n.configs.containsMember(old.ID, n.log.commit)
 	})
 	w.list = append(w.list, storedReport{PeerReport: r})
-	if r.Resumed {
-		n.peerMarks.drop(r.ID)
-	}
 	w.raise(r)
 	w.provisional = w.provisional || n.log.last() == 0 || !n.listedIn(n.config())
 	if n.log.last() == 0 && n.hasCurrentReports() {

@@ -80,13 +80,6 @@ func (s *peerMarks) rolledBack(id NodeID) bool {
 	return p != nil && p.Nonce == 0
 }
 
-func (s *peerMarks) drop(id NodeID) {
-	if k, ok := s.search(id); ok {
-		s.list = slices.Delete(s.list, k, k+1)
-		s.noteUrgentChange()
-	}
-}
-
 // load restores the PeerMarks that the driver persisted in an earlier run. It skips any mark for `own`, this
 // member's ID. The driver stores such a mark only to remember that a peer has rejected this member's disk.
 func (s *peerMarks) load(stored []PeerMark, own NodeID) {

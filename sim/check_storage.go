@@ -20,7 +20,6 @@ func (ck *nodeChecker) checkStarted(s *recovery.Started) {
 	found := raftOf(n.rep).Status()
 	bound, _ := n.w.oracle.config.Find(n.id)
 	repaired := false
-	ck.endIfResumed(found.Config.Config.Lineage)
 	switch {
 	case n.force == forceAsked:
 		n.forced(found)

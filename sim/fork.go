@@ -219,20 +219,6 @@ func (ck *nodeChecker) judgeResponse(m *raft.Message, leader *Node) {
 	}
 }
 
-// endIfResumed ends the run if a member has continued as a single-member cluster after disks were reverted, which
-// shows as a new start index of its lineage. Package sim/operator checks such histories.
-func (ck *nodeChecker) endIfResumed(found raft.Lineage) {
-	n := ck.n
-	w := n.w
-	if known := w.oracle.config.Lineage; found.ID == 0 || found.ID != known.ID || found.Index == known.Index {
-		return
-	}
-	if !w.restored {
-		w.unsafe(checkOneHistory, uint8(n.id), "n%d continues alone, although no disk was reverted", n.id)
-	}
-	w.endForked("n%d continues alone, because reverted disks have left no quorum", n.id)
-}
-
 // endForked ends a run at an unavoidable fork. The fork excuses nothing that clients saw before it, so the refusals and
 // the history are checked first. A scenario then fails, because its remaining expectations can't be checked. Under the
 // sync policy "none" a fork is an expected outcome, so the scenario fails only if it has an unmet expectation.

@@ -109,8 +109,7 @@ func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *Hist
 	// new to the cluster and its configuration lists the peer.
 	if _, listed := self.Raft.Config.Config.Find(peer.From); listed && own.newcomer() || commonPast(own, history) {
 		report.Commit, report.RevisionFloor = history.Commit, history.RevisionFloor
-		report.Resumed, m.sawCommonHistory = history.resumedSince(own), true
-		m.reverted.committed = laterEntry(m.reverted.committed, history.Commit)
+		m.sawCommonHistory = true
 	}
 	return c, report
 }

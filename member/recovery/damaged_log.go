@@ -28,14 +28,6 @@ type damagedLog struct {
 	// cluster and history describe the data on the disk. They are zero if the data is unreadable.
 	cluster uint64
 	history *History
-	// standing describes how far this disk's log extends, so that the members can choose the disk from which the
-	// cluster resumes (resume.go). It is set only if the WAL is intact, and this member is waiting because its own
-	// disk or its peers' disks were replaced by older copies.
-	standing *Standing
-	// recovered is the WAL's content, and status is the Raft status reconstructed from it. Both are set only if
-	// standing is set.
-	recovered *wal.Recovered
-	status    *raft.Status
 
 	findings
 }
@@ -81,10 +73,6 @@ func (s *starter) inspect(fs disk.FS, l *damagedLog) (err error) {
 	}
 	st := diskStatus(l.intact, l.dir)
 	l.history = HistoryOf(&st)
-	if reverted := errors.Is(l.why, replica.ErrForgotten); l.walFault == "" && (reverted || errors.Is(l.why, errPeersReverted)) {
-		l.recovered, l.status = l.intact.Recovered(), &st
-		l.standing = standingOf(l.recovered, l.status, reverted)
-	}
 	// Offer peers no snapshot if this member's state has diverged from the majority's. Offer none either if the WAL's
 	// superblock is lost (ErrAmnesiac), because the superblock is where a divergence would be recorded.
 	if errors.Is(l.why, replica.ErrOutvoted) || errors.Is(l.why, wal.ErrAmnesiac) {
@@ -120,17 +108,6 @@ func (s *starter) inspectSnapshots(fs disk.FS, l *damagedLog) (err error) {
 
 func (s *starter) openSnapshots(folder string, cluster uint64) (*snapshot.Dir, error) {
 	return snapshot.OpenDir(snapshot.Options{FS: s.fs, Path: path.Join(s.cfg.Dir, folder), Cluster: cluster, Benches: s.cfg.SnapshotBenches})
-}
-
-// summary returns the History that this member sends to its peers while it can't start. The result includes a copy of
-// l.standing, if that is set.
-func (l *damagedLog) summary() *History {
-	h := *l.history
-	if l.standing != nil {
-		standing := *l.standing
-		h.Standing = &standing
-	}
-	return &h
 }
 
 // repairable reports whether entries or snapshots fetched from peers can make the disk usable again.

@@ -6,8 +6,7 @@
 // disks. The package has three entry points:
 //
 //   - [Start] (start.go) is sequential code that runs before a Replica exists, and uses a [Host] for the clock
-//     and the network. While Start waits for peers, it periodically rereads a damaged disk (reread.go), and may
-//     resume a cluster whose disks were all reverted (resume.go).
+//     and the network. While Start waits for peers, it periodically rereads a damaged disk (reread.go).
 //   - [Monitor] (monitor.go) is a state machine that runs alongside the Replica.
 //   - [Replace] (replace.go) replaces a member's data on an operator's command.
 //

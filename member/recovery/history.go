@@ -15,9 +15,6 @@ type History struct {
 	Lineage     uint64
 	Established bool
 	Forced      bool // the lineage began with --force-new-cluster
-	// LineageIndex is the index of the entry that began the lineage. If the cluster later resumes from older copies
-	// of its disks (resume.go), LineageIndex moves to the entry that resumed it.
-	LineageIndex raft.Index
 	// Restored is true if the data came from a backup, and no leader has appended a configuration since.
 	Restored bool
 	// RevisionFloor is the minimum revision at which a cluster restored from a backup must continue. The first leader
@@ -29,9 +26,6 @@ type History struct {
 	Stamps raft.Stamps // random values that identify each term's leader, up to Commit
 	// Bound lists the members whose disk ID (incarnation) is recorded in the newest configuration, with those IDs.
 	Bound []Disk
-	// Standing describes how far the disk's log extends. It is set only while a member with intact data waits for the
-	// cluster to resume from older copies of its disks (resume.go).
-	Standing *Standing
 }
 
 // Disk identifies a member's data directory. A copy of the directory has the same Disk value.
@@ -51,7 +45,7 @@ const (
 func HistoryOf(st *raft.Status) *History {
 	config := &st.Config.Config
 	h := &History{
-		Disk: Disk{st.ID, st.Incarnation}, Lineage: config.Lineage.ID, LineageIndex: config.Lineage.Index, Established: st.Lineage() != 0,
+		Disk: Disk{st.ID, st.Incarnation}, Lineage: config.Lineage.ID, Established: st.Lineage() != 0,
 		Forced: config.Lineage.Origin == raft.Forced, Halted: st.Conflict != 0,
 		Commit: raft.EntryID{Term: st.CommitTerm, Index: st.Commit}, Stamps: st.Stamps.UpTo(st.Commit).Newest(stampsMax),
 	}
@@ -123,12 +117,6 @@ func diverged(a, b *History) bool {
 		a.Established && b.Established && a.Lineage != b.Lineage ||
 		outOfOrder(a.Commit, b.Commit) || outOfOrder(b.Commit, a.Commit) ||
 		a.Stamps.Differ(b.Stamps, min(a.Commit.Index, b.Commit.Index))
-}
-
-// resumedSince reports whether h's log records a restart of the cluster from reverted disks (resume.go) that the
-// other log doesn't record yet.
-func (h *History) resumedSince(other *History) bool {
-	return h.Lineage == other.Lineage && h.LineageIndex > other.LineageIndex
 }
 
 // newcomer reports whether the disk has not yet become part of a cluster. Either the disk is empty, or its log

@@ -9,24 +9,16 @@ import (
 )
 
 // An encoded History is a sequence of pairs of little-endian u64. Unknown flags and trailing
-// bytes belong to later versions and are ignored.
+// bytes belong to other releases and are ignored.
 //
 //	member, incarnation │ lineage, flags │ commit term, index │ stamp count, disk count │
 //	index, value of each stamp │ member, incarnation of each disk │
 //	revision floor, 0 (only if Restored)
 //
-// With flagLineageIndex, the pair (lineage index, 0) follows. With flagStanding, a Standing follows:
-//
-//	last term, index │ acknowledged term, index │ term, boot │ zero, voter count │
-//	member, zero of each voter
+// Release 0.10 sets bits 4 to 6 of the flags, and appends further pairs for them. These bits must not be reused.
 const (
-	pairBytes     = 16
-	fixedPairs    = 4
-	standingPairs = 4
-
-	flagStanding     = 1 << 4
-	flagReverted     = 1 << 5
-	flagLineageIndex = 1 << 6
+	pairBytes  = 16
+	fixedPairs = 4
 )
 
 var errBadHistory = errors.New("malformed history summary")
@@ -47,15 +39,6 @@ func (h *History) Encode() string {
 			flags |= 1 << bit
 		}
 	}
-	if h.LineageIndex != 0 {
-		flags |= flagLineageIndex
-	}
-	if h.Standing != nil {
-		flags |= flagStanding
-	}
-	if h.Standing != nil && h.Standing.Reverted {
-		flags |= flagReverted
-	}
 	put(uint64(h.Disk.Member), uint64(h.Disk.Incarnation))
 	put(h.Lineage, flags)
 	put(uint64(h.Commit.Term), uint64(h.Commit.Index))
@@ -68,18 +51,6 @@ func (h *History) Encode() string {
 	}
 	if h.Restored {
 		put(h.RevisionFloor, 0)
-	}
-	if h.LineageIndex != 0 {
-		put(uint64(h.LineageIndex), 0)
-	}
-	if s := h.Standing; s != nil {
-		put(uint64(s.Last.Term), uint64(s.Last.Index))
-		put(uint64(s.Acknowledged.Term), uint64(s.Acknowledged.Index))
-		put(uint64(s.Term), s.Boot)
-		put(0, uint64(len(s.Voters)))
-		for _, id := range s.Voters {
-			put(uint64(id), 0)
-		}
 	}
 	return string(b)
 }
@@ -116,30 +87,6 @@ func DecodeHistory(encoded string) (*History, error) {
 	}
 	if h.Restored && len(b) >= pairBytes {
 		h.RevisionFloor = next()
-		next()
 	}
-	if flags&flagLineageIndex != 0 && len(b) >= pairBytes {
-		h.LineageIndex = raft.Index(next())
-		next()
-	}
-	if flags&flagStanding == 0 {
-		return h, nil
-	}
-	if len(b) < standingPairs*pairBytes {
-		return nil, errBadHistory
-	}
-	s := &Standing{Reverted: flags&flagReverted != 0}
-	s.Last = raft.EntryID{Term: raft.Term(next()), Index: raft.Index(next())}
-	s.Acknowledged = raft.EntryID{Term: raft.Term(next()), Index: raft.Index(next())}
-	s.Term, s.Boot, _ = raft.Term(next()), next(), next()
-	voters := next()
-	if voters > uint64(len(b)/pairBytes) {
-		return nil, errBadHistory
-	}
-	for range voters {
-		s.Voters = append(s.Voters, raft.NodeID(next()))
-		next()
-	}
-	h.Standing = s
 	return h, nil
 }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"reflect"
 	"testing"
 
@@ -66,7 +67,7 @@ func TestLargestHistoryFitsIntoHello(t *testing.T) {
 		st.Config.Config.Members = append(st.Config.Config.Members, raft.Member{ID: raft.NodeID(i + 1), Incarnation: 1})
 		st.Stamps = append(st.Stamps, raft.Stamp{Index: raft.Index(i + 1), Value: 1})
 	}
-	st.Config.Config.Lineage.Index, st.First = 1, 2 // all optional pairs
+	st.First = 2 // the optional pair
 	h := HistoryOf(&st)
 	if size := len(h.Encode()); size > transport.HelloHistoryBytesMax || h.newcomer() {
 		t.Errorf("%d bytes, own disk missing: %t", size, h.newcomer())
@@ -81,10 +82,21 @@ func TestLargestHistoryFitsIntoHello(t *testing.T) {
 	}
 }
 
+// A waiting member of release 0.10 appends the index of its lineage, and a description of its log and voters.
+func TestHistoryIgnoresPairsOfLastRelease(t *testing.T) {
+	for _, want := range []*History{member(2), {Disk: Disk{4, 99}, Restored: true, RevisionFloor: 7}} {
+		encoded := append([]byte(want.Encode()), bytes.Repeat([]byte{1}, 7*pairBytes)...)
+		encoded[24] |= 0x70
+		if got, err := DecodeHistory(string(encoded)); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("decoded %+v, %v, want %+v", got, err, want)
+		}
+	}
+}
+
 func FuzzHistory(f *testing.F) {
 	f.Add(member(2).Encode())
 	f.Add(member(2).Encode()[:70])
-	f.Add((&History{Restored: true, LineageIndex: 2, Standing: &Standing{Reverted: true, Term: 3, Voters: []raft.NodeID{1, 2}}}).Encode())
+	f.Add((&History{Restored: true, RevisionFloor: 2}).Encode())
 	f.Fuzz(func(t *testing.T, encoded string) {
 		h, err := DecodeHistory(encoded)
 		if err != nil || h == nil {

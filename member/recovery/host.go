@@ -75,8 +75,6 @@ type Peers interface {
 	// Readmit asks a peer to let this member rejoin with a new disk. The peer executes the request by calling the
 	// function [Readmit].
 	Readmit(url string, r Readmission) error
-	// Waiting dials a URL, and returns the Waiting.Readmission of the process there.
-	Waiting(url string) (Readmission, error)
 	// Entries fetches the wanted entries from a peer. The peer returns only intact entries.
 	Entries(url string, wanted wal.Wanted) ([]raft.Entry, error)
 	// Snapshot downloads the peer's newest snapshot into dir. It does so only if the snapshot includes index
@@ -97,9 +95,6 @@ const SurveyTimeout = time.Second
 type Response struct {
 	Roster
 	Err error
-	// Undialed is true if the response arrived over a connection that the peer had opened, rather than one that this
-	// member dialed. Such a response doesn't prove which process listens at the URL.
-	Undialed bool
 }
 
 // Waiting holds the data that a member serves to its peers while it can't start.

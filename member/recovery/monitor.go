@@ -22,8 +22,6 @@ type Monitor struct {
 	dirs         string // the command-line arguments that locate this member's data, for messages
 	boot, nonce  uint64
 	forceIgnored bool
-	// resumed is a message for operators if the cluster has resumed from this disk at startup (resume.go).
-	resumed string
 
 	accepted     []contact // the last accepted handshake of each peer
 	foreignPeers []contact // recently refused peers whose history is Foreign or in Conflict
@@ -35,8 +33,6 @@ type Monitor struct {
 	handshakeCommit raft.Index
 	// changedDisk is the last peer that was accepted with another disk than in its previous handshake, or 0.
 	changedDisk raft.NodeID
-
-	reverted revertedPeers
 
 	silentDue time.Duration   // when askSilent next queries the peers that send no messages
 	reports   []replica.Event // information about peers for Raft; the next Tick returns it in Actions.Events
@@ -77,8 +73,7 @@ const (
 	foreignPeerInterval = time.Second
 )
 
-// ErrWithdrawn stops a member whose data contradicts that of a quorum. It also stops a member if so many peers' disks
-// were replaced by older copies that the remaining voters can't form a quorum. After a restart the member keeps its
+// ErrWithdrawn stops a member whose data contradicts that of a quorum. After a restart the member keeps its
 // data and reports the condition, but serves no clients.
 var ErrWithdrawn = errors.New("this member has stopped serving")
 
@@ -86,7 +81,7 @@ func newMonitor(s *starter) *Monitor {
 	r := s.result.Replica
 	return &Monitor{
 		set: s.set, cfg: s.cfg, dirs: s.dirArguments(), boot: r.Recovered().Boot, nonce: r.Core.Nonce(),
-		forceIgnored: s.ignoresForceFlag(), resumed: s.resumed, reverted: revertedPeers{committed: s.peersCommitted},
+		forceIgnored: s.ignoresForceFlag(),
 	}
 }
 
@@ -107,7 +102,6 @@ func (m *Monitor) Tick(self Self) (a Actions) {
 	m.askSilent(&self, &a)
 	m.checkRefusals(&self, &a)
 	m.suspendBootstrap(&self, &a)
-	m.checkReverted(&self, &a)
 	return a
 }
 
@@ -222,9 +216,6 @@ func (m *Monitor) Conditions(self Self) (list []reason.Condition) {
 	} else if row, _ := self.Raft.Config.Config.Find(m.changedDisk); row.Voter && row.Incarnation == 0 && self.Raft.Leader == 0 {
 		list = append(list, reason.Condition{Code: reason.NoLeader, Text: "member " + row.ID.String() + " has returned with another disk, and its " +
 			"first disk may have acknowledged writes. Start the other voters. If those voters have never run, restart this member"})
-	}
-	if m.resumed != "" {
-		list = append(list, reason.Condition{Code: reason.DisksReverted, Text: m.resumed})
 	}
 	if m.forceIgnored {
 		list = append(list, reason.Condition{Code: reason.ForceFlagIgnored, Text: forceIgnored})

@@ -19,18 +19,15 @@ type Readmission struct {
 	ReadsLineage bool   `json:"reads_lineage,omitempty"`
 }
 
-// CheckAddress returns nil if the request comes from the process at its member's listed address. fetch is
-// Peers.Waiting. A process with the same settings on another machine must not take the member's place.
+// CheckAddress returns nil if the request comes from the process at its member's listed address. fetch dials a
+// URL, and returns the Waiting.Readmission of the process there. A process with the same settings on another machine
+// must not take the member's place.
 func (r Readmission) CheckAddress(members []state.Member, fetch func(url string) (Readmission, error)) error {
 	i := slices.IndexFunc(members, func(m state.Member) bool { return m.ID == r.Member })
 	if i < 0 {
 		return ErrNotListed
 	}
-	return r.readBack(members[i].PeerURLs, fetch)
-}
-
-// readBack returns nil if the process that has published r responds at one of the URLs.
-func (r Readmission) readBack(urls []string, fetch func(url string) (Readmission, error)) error {
+	urls := members[i].PeerURLs
 	failure := fmt.Errorf("%w: it is not the process that responds at %s", ErrElsewhere, strings.Join(urls, ","))
 	for _, u := range urls {
 		there, err := fetch(u)

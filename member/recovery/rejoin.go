@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/health/reason"
@@ -43,18 +44,11 @@ type rejoin struct {
 	// history.
 	sawQuorum bool
 	reread    rereadTimer
-	// obstacle is the reason why the last call of tryResume did not restart the cluster from this disk (resume.go).
-	obstacle error
-	// resumeDue is the earliest time at which the cluster may resume from this disk. tryResume sets it to the current
-	// time plus resumePause on first choosing the disk, and resets it to 0 whenever some voter is not waiting.
-	resumeDue time.Duration
 }
 
 // repairOrRejoin recovers a member that failed to start with the given error. It returns errReadAgain if the fault
-// may have been transient. It returns nil when the member can be opened, which is the case if
-//   - peers have repaired the disk,
-//   - the cluster has resumed from this disk (resume.go), or
-//   - the cluster has readmitted the member with a new WAL, and the old data has been moved aside.
+// may have been transient. It returns nil when the member can be opened: peers have repaired the disk, or the cluster
+// has readmitted the member with a new WAL, and the old data has been moved aside.
 func (s *starter) repairOrRejoin(why error) (err error) {
 	r := &rejoin{starter: s, why: why, stop: func() {}}
 	if r.log, err = s.openDamaged(why); err != nil {
@@ -141,7 +135,7 @@ func (r *rejoin) empty() bool { return errors.Is(r.why, errBootstrapped) }
 func (r *rejoin) listen(request Readmission) error {
 	w := Waiting{Readmission: request, Response: Response{Err: ErrNoQuorum}}
 	if !r.empty() {
-		w.Intact, w.Response = r.log, Response{Roster: Roster{Cluster: r.log.cluster, History: r.log.summary()}, Err: ErrHasData}
+		w.Intact, w.Response = r.log, Response{Roster: Roster{Cluster: r.log.cluster, History: r.log.history}, Err: ErrHasData}
 	}
 	r.stop()
 	stop, err := r.host.Listen(w)
@@ -173,9 +167,6 @@ func (b blocked) Error() string { return b.Text }
 func (r *rejoin) report(err error) {
 	b := blocked{reason.Condition{Code: reason.Rejoining,
 		Text: "waiting for peers to repair this member's WAL, or for a quorum to take it in again (rejoin): " + r.fault()}}
-	if r.obstacle != nil {
-		b.Text += fmt.Sprintf(" (%v)", r.obstacle)
-	}
 	if !errors.As(err, &b) && r.log.repairable() {
 		b.Code = reason.Repairing
 	}
@@ -191,7 +182,10 @@ func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 	r.report(nil)
 	// elsewhereSince marks the start of the current run of consecutive ErrElsewhere failures.
 	for elsewhereSince := r.host.Now(); ; {
-		r.recordCallers()
+		// A peer that was added or moved after this disk was copied is known only once it dials.
+		for _, hello := range r.host.Callers() {
+			r.addOthers(strings.Split(hello.URLs, ","))
+		}
 		var missing error
 		if r.mayRepair() {
 			if repaired, missing, err = r.log.repair.fetch(); repaired || err != nil {
@@ -217,15 +211,9 @@ func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 		if errors.Is(err, errOtherData) || r.host.Now()-elsewhereSince > elsewhereTimeout {
 			return false, err
 		}
-		r.obstacle = nil
-		if r.log.standing != nil {
-			if resumed, failed := r.resumeOrAdvise(err); resumed || failed != nil {
-				return resumed, failed
-			}
-		}
 		r.report(err)
-		r.warn("waiting to rejoin the cluster, which needs a quorum of the other members. "+
-			"If a majority has lost its data, see `holdfast recover --help`", errors.Join(missing, r.obstacle, err).Error())
+		r.warn("waiting to rejoin the cluster, which needs a quorum of the other members", errors.Join(missing, err).Error(),
+			"next", reason.StartOrRecover(r.dirArguments()))
 		if err := r.host.Sleep(rejoinPause); err != nil {
 			return false, err
 		}

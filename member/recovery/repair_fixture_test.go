@@ -203,7 +203,6 @@ func (*repairHost) Report(reason.Condition)              {}
 func (*repairHost) Listen(Waiting) (func(), error)       { return func() {}, nil }
 func (*repairHost) SameURLs(a, b []string) (bool, error) { return slices.Equal(a, b), nil }
 func (*repairHost) Members(string) (Roster, error)       { return Roster{}, ErrNoQuorum }
-func (*repairHost) Waiting(string) (Readmission, error)  { return Readmission{}, ErrNoQuorum }
 func (*repairHost) Readmit(string, Readmission) error    { return ErrNoQuorum }
 func (*repairHost) Callers() []transport.Hello           { return nil }
 func (*repairHost) Explain(string)                       {}

@@ -29,11 +29,6 @@ type readmission struct {
 	Aside    int    `json:"aside"`    // names the directory under asidedir.Name for the old data
 	// Peers are peer URLs of the cluster to rejoin, which the flags may not list (see [superseded]).
 	Peers []string `json:"peers,omitempty"`
-	// PeersReverted records that no quorum could form because too many peers' disks were replaced by older copies.
-	// The next start waits for as long as that remains true (see awaitResume).
-	PeersReverted bool `json:"peers_reverted,omitempty"`
-	// Committed is the last entry that any peer has reported as committed (see recordCallers).
-	Committed raft.EntryID `json:"committed,omitzero"`
 }
 
 // beginRejoin prepares this member to start with an empty WAL, after the cluster has accepted the request r. It moves

@@ -47,7 +47,6 @@ func (m *Monitor) PeerWaits(self Self, r Roster) {
 	if r.History == nil || r.Cluster != m.cfg.Cluster {
 		return
 	}
-	m.reverted.note(&self, r.History)
 	_, report := m.compareHistory(&self, transport.Hello{Cluster: r.Cluster, From: r.History.Disk.Member}, r.History)
 	m.reports = append(m.reports, replica.PeerReportEvent{Report: report})
 }

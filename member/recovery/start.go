@@ -44,15 +44,6 @@ type starter struct {
 	warnings []warning
 	// reopened counts the immediate retries of a failed replica.Open (see reopenedMax).
 	reopened int
-	// resumed is a message for operators if the members' disks were replaced by older copies and the cluster has
-	// resumed from this member's disk (resume.go). Otherwise it is "".
-	resumed string
-	// peersReverted is true if the previous process exited with errPeersReverted: no quorum could form, because too
-	// many peers' disks had been replaced by older copies.
-	peersReverted bool
-	// peersCommitted is the latest entry that a peer has reported as committed, to this process or the previous
-	// one.
-	peersCommitted raft.EntryID
 	// unidentified is true if the superblock was unreadable when identifyFromDisk tried to read the member's
 	// IDs.
 	unidentified bool
@@ -113,9 +104,6 @@ func (s *starter) recover() error {
 		if err := s.retryWhileDiskFull(s.recordForce); err != nil {
 			return err
 		}
-	}
-	if err == nil && s.peersReverted && !s.result.Forced {
-		err = s.awaitResume()
 	}
 	if err == nil {
 		err = s.open()
@@ -187,7 +175,6 @@ func (s *starter) identify() error {
 	case r.Accepted: // an earlier start was interrupted after the cluster had readmitted this member
 		return s.beginRejoin(r)
 	case !empty:
-		s.peersReverted, s.peersCommitted = r.PeersReverted, r.Committed
 		return s.identifyFromDisk()
 	case s.set.Existing && len(r.Peers) == 0:
 		return s.join()

@@ -67,13 +67,13 @@ type warning struct {
 
 // warn logs a message and its reason, and rate-limits repeated calls with the same message. The first call logs at
 // once, the next logs only after a minute, and the interval then doubles up to an hour.
-func (s *starter) warn(message, why string) {
+func (s *starter) warn(message, why string, args ...any) {
 	i := slices.IndexFunc(s.warnings, func(w warning) bool { return w.message == message })
 	if i < 0 {
 		i, s.warnings = len(s.warnings), append(s.warnings, warning{message: message, pause: time.Minute})
 	}
 	if w, now := &s.warnings[i], s.host.Now(); now >= w.next {
 		w.next, w.pause = now+w.pause, min(2*w.pause, time.Hour)
-		s.host.Warn(message, "reason", why)
+		s.host.Warn(message, append([]any{"reason", why}, args...)...)
 	}
 }

@@ -21,7 +21,7 @@ func rolledBackError(cfg *Config, source string, mark raft.PeerMark, found raft.
 		"(If these positions match, another copy of this directory has run in the meantime.) The member may have lost votes or acknowledged entries, so it must not participate with this data. "+
 		"It rejoins by itself once a quorum reaches it at its listed peer URL; if it has moved, run holdfast member update. "+
 		"With --rejoin=never, move its data directory away, and replace the member: holdfast member remove %x; holdfast member add …. "+
-		"If all members were rolled back, start them all; if they keep waiting, or this is the only member, see holdfast recover --help",
+		"If too few members are left for a quorum, or this is the only member, see holdfast recover --help",
 		ErrForgotten, source, mark.Boot, uint64(cfg.Member), mark.Term, mark.Match, found.Boot, cfg.Dir, found.Term, found.Last, uint64(cfg.Member))
 }
 

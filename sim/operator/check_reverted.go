@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -42,14 +41,6 @@ func (p *process) noteCommitTerms() {
 			p.commitTerm = max(p.commitTerm, theirs.Term)
 		}
 	}
-}
-
-// votersAfter lists the machines at the addresses of the voters in the configuration after e.
-func (w *world) votersAfter(e *entry) []*machine {
-	return slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool {
-		row, _ := e.rowAt(m)
-		return !row.Voter && !row.OldVoter
-	})
 }
 
 // servingBesideReverted returns a serving leader that a reverted machine must follow, on its older disk or after a rejoin.
@@ -92,62 +83,4 @@ func (w *world) mayFollow(m *machine, row raft.Member, head *entry) bool {
 		return false // the disk may belong to another history
 	}
 	return c.last.lineage == head.lineage && head.includes(c.known)
-}
-
-// mustResume reports whether the cluster has to continue from this machine's disk, whichever disks
-// were reverted. Every voter has just started on its own disk, all know one configuration to be
-// committed, and none has ever run beside a log that is more advanced than this one. No log shows a second leader
-// of a term, whose entries may have been acknowledged.
-func (w *world) mustResume(best *machine) bool {
-	end := w.contentOf(best.volume).last
-	voters := w.votersAfter(end)
-	if len(voters) < 2 || !slices.Contains(voters, best) || end.config.Lineage.ID == 0 || end.config.Joint() {
-		return false
-	}
-	return !slices.ContainsFunc(voters, func(m *machine) bool {
-		v := m.volume
-		if m.process == nil || m.process.published || !m.reaches(best) || v.damaged || v.interrupted || w.contentOf(v).last == nil {
-			return true
-		}
-		row, _ := end.rowAt(m)
-		return v.Incarnation != row.Incarnation || v.known.config != end.config || v.last.config != end.config ||
-			!end.includes(v.known) || compareEnds(v.horizon, end.EntryID) > 0 || v.last.clashes(end)
-	})
-}
-
-// refusesToResume reports whether the documented refusal applies: the best disk is rejected, a quorum runs without
-// its committed entries, and a waiting member names the command that continues.
-func (w *world) refusesToResume(best *machine) bool {
-	c := w.contentOf(best.volume)
-	runsBehind := func(id raft.NodeID) bool {
-		return slices.ContainsFunc(w.running(), func(p *process) bool { return p.Config.Member == id && !p.volume.last.includes(c.known) })
-	}
-	advises := func(m *machine) bool {
-		return m.process != nil && m.process.Started == nil && strings.Contains(m.process.host.Condition.Text, "holdfast recover --accept-loss")
-	}
-	return best.process.Started == nil && c.last.config.Quorum(runsBehind) && slices.ContainsFunc(w.machines, advises)
-}
-
-// checkResumed runs when p has continued alone from a log that ended at end.
-func (w *world) checkResumed(p *process, end *entry) {
-	if !w.reverted {
-		w.fail(forked, "%v continues alone, although no disk was reverted", p)
-	}
-	for _, m := range w.votersAfter(end) {
-		switch c := w.contentOf(m.volume); {
-		case w.disturbed > w.now-tick: // the peers' responses may be outdated
-		case m.process == nil || m.process.published || !m.reaches(p.machine):
-			w.fail(forked, "%v continues alone, although %v is unreachable or has served", p, m)
-		case c.last == nil && m.volume.damaged: // without a snapshot, the oracle can't place this WAL in the tree
-			if last := w.endOfWAL(m.volume); compareEnds(last, end.EntryID) > 0 {
-				w.fail(forked, "%v continues alone from %v, although the WAL of %v ends at %v", p, end, m, last)
-			}
-		case m != p.machine && !end.includes(c.known):
-			w.fail(merged, "%v continues alone from %v, although %v has committed %v", p, end, m, c.known)
-		case m != p.machine && compareEnds(c.last.EntryID, end.EntryID) > 0:
-			w.fail(forked, "%v continues alone from %v, although the log of %v ends at %v", p, end, m, c.last)
-		}
-	}
-	w.logf("%v continues alone from %v", p, end)
-	delete(w.suspect, p.volume.Incarnation)
 }

@@ -144,9 +144,6 @@ func (w *world) overdue() *Failure {
 		if q := w.servingBesideReverted(m); q != nil && !m.serving() {
 			return failure(staysOut, "%v was reverted, and does not serve, although it reaches the serving leader %v", m, q)
 		}
-		if w.mustResume(m) && !w.refusesToResume(m) {
-			return failure(unavailable, "all voters have just started with one history, %v has the most advanced disk, and no member serves", m)
-		}
 	}
 	for _, p := range w.running() {
 		if p.ready && !p.serves {

@@ -59,9 +59,8 @@ var named = []struct{ name, text string }{
 	{"superseded-at-power-cut", "grown members=5 seed=2266: fuse 1,3,5; fuse 3; recover 1"},
 	// The other cluster changes its leader while its response to a sole voter is in flight.
 	{"superseded-at-transfer", "grown members=5 seed=2307869: restart 3; stop 2; start all; kill 4; unplug 2; remove 5; put; stop 5; isolate 2,4,5; unmount 1; put; start 4; remove 5"},
-	// The other cluster stops a sole voter before its members have caught up, after "recover" and after reverted disks.
+	// The other cluster stops a sole voter before its members have caught up, after "recover".
 	{"superseded-by-recovery", "grown seed=1861: force 1 +398ms; stop 3 +76ms; copy 1 +0s; add 3 +0s; fuse 3 +91ms; put +1.333s; write +8ms; stop 1,2,3 +504ms; wipe 1,3 +0s; put +3ms; isolate 1 +1ms; recover 2 +668ms; put +217ms; heal +342ms; fuse 2 +0s"},
-	{"superseded-by-resumption", "fresh seed=2142 wal-dir: add 4 +14ms; revert 3 +37ms; fuse all +77ms; add 4 +3ms; heal +0s; terminate 4; fuse 2 +0s; revert 2,3,4 +50ms; start 4 +29ms; fuse 2; force 4 +1ms; copy 4 +0s; copy 2,3,4 +618ms; terminate 1,2,3 +249ms; add 4 +20ms"},
 	// The sole voter still serves when the recovered cluster's second member arrives.
 	{"superseded-during-catch-up", "grown seed=408822860: stop 3; recover 2; start 3 +725ms; stop all; start 1; wipe 3; start 3; wipe 3; isolate 2; start 2; wipe 1 +12ms; add 1 +962ms; wipe 1 +2ms; isolate 2"},
 	// A documented limit: a cluster of two voters doesn't stop a sole voter at the former address of one of them.
@@ -112,19 +111,20 @@ var named = []struct{ name, text string }{
 	// A cluster lists the address of an unrelated sole voter.
 	{"stranger", "fresh: stop 3; misdirect 3; serves 4; restart 4; serves 4"},
 	// All disks are put back from copies of different ages. Member 1 leads, and has the newest or the middle copy.
-	{"all-reverted", "fresh: copy 2; copy 3; copy 1; stop all; revert all; start 1; start 2; start 3; serves all"},
-	{"all-reverted-together", "fresh: copy 2; copy 1; copy 3; stop all; revert all; start all; serves all; restart all; serves all"},
-	{"all-reverted-five", "fresh members=5: copy 2,3; copy 4; copy 1,5; stop all; revert all; start 1,5; start all; serves all"},
+	{"all-reverted", "fresh: copy 2; copy 3; copy 1; stop all; revert all; start 1; start 2; start 3; refuses all; stop all; recover 1; set-aside 2,3; start all; serves all"},
+	// With this timing, the newest disk meets both other disks before they elect a leader.
+	{"all-reverted-together", "fresh seed=3: copy 2; copy 1; copy 3; stop all; revert all; start all; refuses all; restart all; refuses all; stop all; recover 3; set-aside 1,2; start all; serves all"},
+	{"all-reverted-five", "fresh members=5: copy 2,3; copy 4; copy 1,5; stop all; revert all; start 1,5; start all; refuses all; stop all; recover 1; set-aside 2,3,4,5; start all; serves all"},
 	// Each copy is of a stopped member, so the other disks remember its next start.
-	{"all-reverted-cold", "fresh: stop 1; copy 1; start 1; stop 2; copy 2; start 2; stop 3; copy 3; start 3; stop all; revert all; start 3; start all; serves all"},
+	{"all-reverted-cold", "fresh: stop 1; copy 1; start 1; stop 2; copy 2; start 2; stop 3; copy 3; start 3; stop all; revert all; start 3; start all; refuses all; stop all; recover 3; set-aside 1,2; start all; serves all"},
 	{"conflict-cannot-dial", "fresh: unmount 1; revert all; swap 2,3"},
 	// Member 3 has seen a later start of member 1, whose disk is the most advanced.
-	{"resumed-but-disowned", "fresh: stop 3 +0s; copy 2; stop all; copy 1; start 1,3 +60ms; kill all; revert 1,2; start 1,2; start 3; serves all"},
+	{"best-disk-disowned", "fresh: stop 3 +0s; copy 2; stop all; copy 1; start 1,3 +60ms; kill all; revert 1,2; start 1,2; start 3; refuses all; stop all; recover 1; set-aside 2,3; start all; serves all"},
 	// The most advanced disk starts twice from one copy, and is rejected. The remaining quorum lacks its commits.
 	{"best-disk-rejected", "fresh members=5 seed=2307818: copy 4; unplug 3,5; revert all; revert 4; start all; refuses all; stop all; recover 4; set-aside 1,2,3,5; start all; serves all"},
 	{"best-disk-rejected-alone", "fresh members=5 seed=2301082: unmount all; stop 1,2,4,5; revert all; start all +15ms; remount 3"},
-	// Two disks are reverted while the third member runs. That member must restart first.
-	{"majority-reverted", "fresh: stop 2,3 +0s; revert 2,3; start 2,3; refuses all; restart 1; complete all"},
+	// Two disks are reverted while the third member runs.
+	{"majority-reverted", "fresh: stop 2,3 +0s; revert 2,3; start 2,3; refuses all; restart 1; refuses all; stop all; recover 1; set-aside 2,3; start all; serves all"},
 	// The old disks don't list member 4, which runs with every write.
 	{"reverted-beside-new-member", "fresh: stop 2; copy 2; start 2; stop 3; copy 3; start 3; copy 1; add 4; stop 1,2,3 +0s; revert 1,2,3 +0s; start 1,2,3 +30s; refuses all; restart 1,2,3 +30s; refuses all"},
 	// The snapshots of an earlier cluster return beside the WAL, and their names match that WAL's entries.
@@ -133,8 +133,8 @@ var named = []struct{ name, text string }{
 	{"segment-beside-its-spare", "fresh seed=258 tiny: stop 2; start 2; overwrite all; wipe 1"},
 	// No member has a usable snapshot at first, so member 1 builds a snapshot from its peers' entries.
 	{"snapshot-rebuilt", "fresh seed=31000126 tiny wal-dir: restart 2; wipe 1 +790ms; wipe 3; revert-wal all; copy 3 +313ms; revert-wal 3; revert-snapshots all"},
-	// Member 3 has heard of later commits from the partly reverted member 2, and must restart before older disks may continue.
-	{"witness-partly-reverted", "fresh seed=31000257: revert-wal 2; unplug 1; revert-superblock 2; wipe 1; revert 3; overwrite 1; start 1; revert 1,2; refuses all; restart 3; serves all"},
+	// Member 3 has heard of later commits from the partly reverted member 2, and elects no leader that lacks them.
+	{"witness-partly-reverted", "fresh seed=31000257: revert-wal 2; unplug 1; revert-superblock 2; wipe 1; revert 3; overwrite 1; start 1; revert 1,2; refuses all; stop all; recover 3; set-aside 1,2; start all; serves all"},
 	// A majority refuses the replaced disk of member 3, and member 5 refuses as a member of another cluster.
 	{"replaced-beside-other-cluster", "fresh members=5 seed=172731690: revert 3; restore 5 +3ms; revert 3 +20s; serves 1,2,3,4"},
 	// Only member 3 hears of later commits, from member 2's newer disk on machine 4. It must not follow the leader of the older disks.
@@ -160,8 +160,8 @@ var named = []struct{ name, text string }{
 	{"repair-from-other-lineage", "fresh seed=500002059 tiny: restart 2; copy 3; wipe all; revert-wal all; refuses all"},
 	// A repair fetches a snapshot with the same name as the last copy of another lineage's writes.
 	{"repair-over-other-lineage", "fresh seed=500004450 tiny: wipe all; overwrite 3 +309ms; put; revert 2; revert-wal 1; serves all"},
-	// The cluster continues from member 1 while the other members have WALs without snapshots.
-	{"resumed-beside-bare-wals", "fresh seed=432192963 tiny: revert 2,3; copy all; revert-snapshots all +1.524s; revert-wal 2; revert-wal 2,3; serves all"},
+	// The operator continues from member 1 while the other members have WALs without snapshots.
+	{"recovered-beside-bare-wals", "fresh seed=432192963 tiny: revert 2,3; copy all; revert-snapshots all +1.524s; revert-wal 2; revert-wal 2,3; refuses all; stop all; recover 1; set-aside 2,3; start all; serves all"},
 	// A recovered cluster has one disk, and must not stop a sole voter.
 	{"sole-voter-beside-recovered-disk", "grown: stop all; recover 2; stop 2; wipe 1; start 1; start 2; serves 1"},
 	// The damage includes the stamp of a term that a fork has repeated.
@@ -173,6 +173,6 @@ var named = []struct{ name, text string }{
 	{"repair-from-fork", "fresh seed=26 tiny: stop all; copy 1; start 1,2; write; write; stop 1,2; revert 1; start 1,3; write; revert-snapshots 2; start 2"},
 	// A documented limit: without stamps, the snapshot of the abandoned history is deleted like any old snapshot.
 	{"stray-snapshot-before-lineage", "late seed=71 tiny: stop all; revert-wal 1,2; start 1,2; start 3"},
-	// A voter is missing, and its disk may be the most advanced.
-	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; complete all"},
+	// Three of five disks are reverted, so the last intact voter completes no quorum either.
+	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; refuses all; stop all; recover 1; set-aside 2,3,4,5; start all; serves all"},
 }

@@ -40,7 +40,6 @@ func TestNamed(t *testing.T) {
 		"twin": {Refounded: true}, "twin-unattended": {Refounded: true}, "founder-emptied": {Refounded: true}, "removed-stranger": {Refounded: true},
 		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
 		"late-founder": {Forked: true}, "founding-overtaken": {Refounded: true}, "stranger": {Refounded: true},
-		"all-reverted": {Forked: true}, "all-reverted-together": {Forked: true}, "all-reverted-five": {Forked: true}, "all-reverted-cold": {Forked: true},
 		"reverted-before-lineage": {Forked: true, Undetected: true}, "conflict-cannot-dial": {Forked: true}, "reported-before-joining": {Refounded: true}, "reporter-wiped": {Refounded: true},
 		"sole-voter-beside-two": {Refounded: true}, "reporter-wiped-data-left": {Refounded: true},
 		"wiped-before-first-leader": {Refounded: true}, "wiped-after-unseen-leader": {Refounded: true}, "outvoted-by-other-history": {Refounded: true},

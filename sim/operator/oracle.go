@@ -74,7 +74,7 @@ func (w *world) observeStart(p *process) (opened func()) {
 	} else {
 		v.sawForce = false
 	}
-	before, interrupted := w.contentOf(v).last, v.interrupted
+	before := w.contentOf(v).last
 	blind := v.damaged && before == nil && w.limits.Forked && w.lacksStamps(v)
 	disk := w.contentOf(v).Incarnation
 	w.spreadHorizon()
@@ -90,9 +90,6 @@ func (w *world) observeStart(p *process) (opened func()) {
 		p.applied = c.last.upTo(raft.Index(p.Replica.Apply.State().AppliedIndex()))
 		if checkForce != nil {
 			checkForce()
-		}
-		if c.last.resumed && c.last != before && !interrupted {
-			w.checkResumed(p, before)
 		}
 		v.sawForce, v.lastMachine = p.force, p.machine
 		w.spreadHorizon()

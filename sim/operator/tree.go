@@ -22,7 +22,6 @@ type entry struct {
 	// history: the first configuration after a root, or a forced configuration.
 	lineage  *entry
 	forced   bool
-	resumed  bool // the configuration with which one disk continued after disks were reverted
 	restored bool // the log descends from a restore or a recovery
 	keys     []string
 
@@ -49,17 +48,6 @@ func (e *entry) includes(other *entry) bool {
 // agrees reports whether two logs are of one lineage, and one is a prefix of the other.
 func (e *entry) agrees(other *entry) bool {
 	return e.lineage == other.lineage && (e.includes(other) || other.includes(e))
-}
-
-// clashes reports whether two logs with a common prefix have different entries with the same index and term, so that
-// the term had two leaders.
-func (e *entry) clashes(other *entry) bool {
-	for ; !other.includes(e); e = e.parent {
-		if other.upTo(e.Index).EntryID == e.EntryID {
-			return true
-		}
-	}
-	return false
 }
 
 // upTo cuts the log that ends at e after an index.
@@ -153,12 +141,11 @@ func (w *world) extend(parent *entry, next raft.Entry) (e *entry, isNew bool) {
 	return e, true
 }
 
-// markUnproposed records a configuration that no leader has proposed. It either continues the
-// lineage after reverted disks, or is a forced restart and begins a lineage.
+// markUnproposed records a configuration that no leader has proposed. Only a forced restart may write such an entry,
+// and the entry must begin a lineage.
 func (w *world) markUnproposed(e *entry) {
 	if before := e.parent.config; before != nil && before.Lineage.ID == e.config.Lineage.ID {
-		e.resumed = true
-		return
+		w.fail(forked, "%v continues its lineage, although no leader has proposed that entry", e)
 	}
 	e.forced, e.lineage = true, e
 	for kept := e.parent; kept != nil && kept.committed == 0; kept = kept.parent {

@@ -180,13 +180,3 @@ func (w *world) snapshotAt(v *volume, last raft.EntryID) (e *entry) {
 	}
 	return e
 }
-
-// endOfWAL returns the index and term of the last entry in a volume's WAL, or zero if the WAL is unreadable.
-func (w *world) endOfWAL(v *volume) raft.EntryID {
-	log, err := wal.OpenSalvage(v.fs, w.logDir())
-	if err != nil {
-		return raft.EntryID{}
-	}
-	defer log.Close()
-	return log.Last
-}

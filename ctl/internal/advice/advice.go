@@ -44,7 +44,7 @@ func RestoreUnlessNewer(file, revision string) string {
 
 const renew = "renew the certificate (holdfast cert DIR --renew) or rotate the CA, and replace the files; no restart is needed"
 
-const startOrRecover = "start the others; if all are running and this persists, too few still have their data: see holdfast recover --help"
+var startOrRecover = reason.StartOrRecover("DIR")
 
 // ByCode has the next step for each reason code. A line break separates alternatives.
 var ByCode = map[reason.Code]string{
@@ -95,7 +95,6 @@ var ByCode = map[reason.Code]string{
 
 	reason.PeerOtherLineage:    "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
 	reason.PeerHistoryConflict: "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
-	reason.DisksReverted:       "if the disks were not reverted on purpose, keep the original volumes: they hold the lost writes, which holdfast salvage DIR FILE exports. The warning ends when this member restarts",
 	reason.ForceFlagIgnored:    "remove --force-new-cluster from the member's flags, variables and configuration file",
 	reason.NoLineage:           "start all members",
 	reason.SetAsideData:        "on its machine, holdfast set-aside list DIR shows the data; holdfast set-aside delete DIR deletes it once you know that the cluster lacks nothing",

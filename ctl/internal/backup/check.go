@@ -253,9 +253,13 @@ func writeRepair(w io.Writer, c *offline.DataCheck, dir string) {
 			help = "if any running peer has the missing data, the member repairs itself"
 		}
 		fmt.Fprintf(w, `next       start the member as before: %s
-           if not, compare all disks of this lineage, and recover from the most up-to-date disk:
+           if not, stop all members, and compare the disks of this lineage:
              holdfast recover --plan %s
-`, help, dir)
+           continue from the disk with the highest term, and then the highest entry; if that is this disk:
+             %s
+           start that member; on the others, run this command, and start them:
+             holdfast recover --set-aside %[2]s
+`, help, dir, recoverCommand(c, dir))
 	case offline.DataNeedsOperator:
 		if c.Index == 0 && c.Log.First > 1 {
 			fmt.Fprintln(w, "next       no key can be read without a snapshot; restore your last backup: holdfast restore --help")

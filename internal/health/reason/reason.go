@@ -85,8 +85,6 @@ const (
 	PeerHistoryConflict Code = "peer-history-conflict"
 	// ForceFlagIgnored: --force-new-cluster was already set at the previous start.
 	ForceFlagIgnored Code = "force-flag-ignored"
-	// DisksReverted: since its start, this member has continued the cluster after disks were reverted.
-	DisksReverted Code = "disks-reverted"
 	// NoLineage: the cluster has not committed a lineage ID yet.
 	NoLineage Code = "no-lineage"
 	// SetAsideData: the member's directories hold old data that only a command deletes.
@@ -112,7 +110,7 @@ var (
 		Refused, DiskStalled, DiskFull, MemoryFull, DataDirRemoved, AlarmNoSpace, AlarmCorrupt, AlarmConflict,
 	}
 	warnings = []Code{
-		PeerOtherLineage, PeerHistoryConflict, ForceFlagIgnored, DisksReverted, NoLineage, SetAsideData,
+		PeerOtherLineage, PeerHistoryConflict, ForceFlagIgnored, NoLineage, SetAsideData,
 		CertificateExpires, CertificateExpired, CertificateUnusable, TLSReloadFailed, BootstrappedAlone, NoSecondCopy,
 	}
 )

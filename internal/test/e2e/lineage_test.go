@@ -128,7 +128,7 @@ func TestConflictKeepsDataAndRaisesAlarm(t *testing.T) {
 }
 
 // The newest copy remembers a later start of both other members.
-func TestClusterResumesFromRevertedDisks(t *testing.T) {
+func TestRevertedDisksWaitForRecover(t *testing.T) {
 	t.Parallel()
 	o, c := drill{t}, startCluster(t, 3)
 	o.put(c.Members[0], "old")
@@ -150,15 +150,24 @@ func TestClusterResumesFromRevertedDisks(t *testing.T) {
 	o.expectLogged(c.Members[1], "rolled back") // otherwise the older disks may form a quorum
 	o.remount(c.Members[2])
 	for _, m := range c.Members {
+		o.expectLogged(m, "holdfast recover --accept-loss")
+	}
+	if out, _ := holdfast(t, "status", "--endpoints", newest.ClientURL); !strings.Contains(out, "--accept-loss") {
+		t.Errorf("holdfast status:\n%s", out)
+	}
+	o.do(c.KillAll())
+	o.run("recover", "--accept-loss", newest.DataDir)
+	o.do(newest.Start())
+	o.expect(newest, "kept")
+	for _, m := range c.Members[1:] {
+		o.run("recover", "--set-aside", m.DataDir)
+		o.do(m.Start())
 		o.expect(m, "kept")
 	}
 	if r := <-connect(t, newest.ClientURL).Watch(patient(t), "k", clientv3.WithRev(lost+1)); r.CompactRevision <= lost {
 		t.Errorf("a watch that has seen revision %d continues: %+v", lost, r)
 	}
-	if out, _ := holdfast(t, "status", "--endpoints", newest.ClientURL); !strings.Contains(out, "disks were reverted") {
-		t.Errorf("holdfast status:\n%s", out)
-	}
-	o.run("salvage", c.Members[1].DataDir+"/set-aside/1", t.TempDir()+"/old.db")
+	o.run("salvage", c.Members[1].DataDir+"/before-recovery/1", t.TempDir()+"/old.db")
 }
 
 func TestEmptiedFounderYieldsToItsCluster(t *testing.T) {

@@ -52,6 +52,20 @@ func holdfast(t *runner.Trial, n int, args ...string) {
 	t.Command(t.Bin.Holdfast, append(args, t.Member(n).DataDir)...)
 }
 
+// recoverFrom returns the manual's steps after a loss of quorum, for members that all run or wait.
+func recoverFrom(best int, others ...int) func(*runner.Trial) {
+	return func(t *runner.Trial) {
+		t.Stop(append(others, best)...)
+		holdfast(t, best, "recover", "--accept-loss")
+		t.Start(best)
+		t.Await(best)
+		for _, n := range others {
+			holdfast(t, n, "recover", "--set-aside")
+		}
+		t.Start(others...)
+	}
+}
+
 var diskProcedures = []procedure{{
 	name:       "snapshots-newest-first",
 	summary:    "All disks return to volume snapshots taken a second apart; the newest disk starts first.",
@@ -63,6 +77,8 @@ var diskProcedures = []procedure{{
 		t.Pause(runner.HoldTime)
 		t.Start(2, 3)
 	},
+	exception: forgetfulMajority,
+	wayOut:    recoverFrom(1, 2, 3),
 }, {
 	name:       "snapshots-together",
 	summary:    "The same, but the leader's snapshot is the oldest, and all members start together.",
@@ -71,6 +87,8 @@ var diskProcedures = []procedure{{
 		revertToStaggeredSnapshots(t, 1, 2, 3)
 		t.Start(1, 2, 3)
 	},
+	exception: forgetfulMajority,
+	wayOut:    recoverFrom(3, 1, 2),
 }, {
 	name:    "snapshots-newest-last",
 	summary: "Two older disks accept writes before the newest starts. Only those two members must serve.",
@@ -96,14 +114,7 @@ var diskProcedures = []procedure{{
 		t.Start(1, 2)
 	},
 	exception: forgetfulMajority,
-	wayOut: func(t *runner.Trial) {
-		t.Stop(2, 1)
-		holdfast(t, 1, "recover")
-		t.Start(1)
-		t.Await(1)
-		holdfast(t, 2, "recover", "--set-aside")
-		t.Start(2)
-	},
+	wayOut:    recoverFrom(1, 2),
 }, {
 	name:       "snapshots-across-restarts",
 	summary:    "All disks return to volume snapshots between which the members restarted.",
@@ -119,6 +130,8 @@ var diskProcedures = []procedure{{
 		revert(t, 1, 2, 3)
 		t.Start(1, 2, 3)
 	},
+	exception: forgetfulMajority,
+	wayOut:    recoverFrom(3, 1, 2),
 }, {
 	name:       "snapshots-twice",
 	summary:    "All disks return to the same volume snapshots a second time, after the cluster has served.",
@@ -127,11 +140,16 @@ var diskProcedures = []procedure{{
 		revertToStaggeredSnapshots(t, 3, 2, 1)
 		t.Shell("for n in n1 n2 n3; do cp -a $n/data $n/image; done")
 		t.Start(1, 2, 3)
+		if t.Server == runner.Holdfast {
+			recoverFrom(1, 2, 3)(t)
+		}
 		t.Write(1, runner.Undone)
 		t.Kill(1, 2, 3)
 		revert(t, 1, 2, 3)
 		t.Start(1, 2, 3)
 	},
+	exception: forgetfulMajority,
+	wayOut:    recoverFrom(1, 2, 3),
 }, {
 	name:       "snapshots-of-two-disks",
 	summary:    "After a full stop, two disks return to volume snapshots, and the third is current.",
@@ -145,6 +163,8 @@ var diskProcedures = []procedure{{
 		revert(t, 2, 3)
 		t.Start(1, 2, 3)
 	},
+	exception: forgetfulMajority,
+	wayOut:    recoverFrom(1, 2, 3),
 }, {
 	name:    "snapshots-while-stopped",
 	summary: "All disks return to copies that were made during a full stop.",

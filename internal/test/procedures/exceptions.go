@@ -19,7 +19,7 @@ var (
 		wayOut:   "Make sure that no copy runs. Restart the member with `--vouch-peer-url`, and after a move run `member update`.",
 	}
 	forgetfulMajority = &exception{
-		action:   "After a full stop, a majority starts with empty disks. Or all disks return to snapshots of different ages, and one member never starts.",
+		action:   "After a full stop, a majority starts with empty disks. Or a majority of the disks returns to snapshots that a newer disk exposes as old.",
 		prevents: "Members that have lost durable state could elect a leader that lacks acknowledged writes.",
 		wayOut:   "Run `holdfast recover` on the [most advanced disk](../recovery.md#loss-of-quorum).",
 	}

@@ -37,7 +37,11 @@ func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 			continue
 		}
 		if _, due := lines.Due(waits, time.Now()); due {
-			m.log.Warn(waits, "peers", peers)
+			args := []any{"peers", peers}
+			if leaderlessCode(m.Status().Raft, m.Links()) == reason.PeersWaiting {
+				args = append(args, "next", reason.StartOrRecover("DIR"))
+			}
+			m.log.Warn(waits, args...)
 		}
 		for _, c := range m.recoveryConditions() {
 			if _, due := lines.Due(string(c.Code), time.Now()); due {

@@ -91,7 +91,6 @@ func (h host) Survey(urls []string) []recovery.Response {
 	responses := make([]recovery.Response, len(urls))
 	var asked sync.WaitGroup
 	for i, u := range urls {
-		responses[i].Undialed = h.callers.Awaits(u)
 		asked.Go(func() { responses[i].Roster, responses[i].Err = h.f.Peers.KnownMembers(ctx, u) })
 	}
 	asked.Wait()
@@ -102,13 +101,6 @@ func (h host) Members(url string) (recovery.Roster, error) { return h.f.Peers.Me
 
 func (h host) Readmit(url string, r recovery.Readmission) error {
 	return h.f.Peers.Readmit(h.ctx, url, r)
-}
-
-func (h host) Waiting(url string) (recovery.Readmission, error) {
-	if h.callers.Awaits(url) { // a response on a caller's connection proves no address
-		return recovery.Readmission{}, recovery.ErrElsewhere
-	}
-	return h.f.Peers.Waiting(h.ctx, url)
 }
 
 func (h host) Entries(url string, wanted wal.Wanted) ([]raft.Entry, error) {

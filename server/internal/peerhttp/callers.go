@@ -156,9 +156,7 @@ func (c *Callers) Failed(peerURL string) {
 	}
 }
 
-// Awaits reports whether the next request to a URL will wait for the peer's incoming connection.
-func (c *Callers) Awaits(peerURL string) bool { return c.awaited(peerURL) != nil }
-
+// awaited returns the caller at a URL if the next request to that URL must wait for the caller's incoming connection.
 func (c *Callers) awaited(peerURL string) *caller {
 	c.mu.Lock()
 	defer c.mu.Unlock()
