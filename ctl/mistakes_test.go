@@ -77,6 +77,7 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 		"backup s3://bucket/dir":             `"s3:" begins a URL`,
 		"backup host:/dir":                   `"host:" begins a URL`,
 		"backup user@vault:archive":          `"user@vault:" begins a URL`,
+		"export x.yaml":                      `"holdfastd kv export PREFIX`,
 		"snapshot save -":                    "can't be written to standard output",
 		"snapshot save gs://bucket/a.db":     "begins a URL",
 		"migrate prepare s3://bucket/dir":    "begins a URL",
@@ -110,7 +111,7 @@ func TestNearMissesWork(t *testing.T) {
 		{"put s3://key s3://value", "revision 5"},
 		{"backup ./s3://dir", "s3:"},
 		{"snapshot save 2027-01-05T12:30:00.db", "12:30"},
-		{"export x.yaml", `"holdfastd kv export PREFIX`},
+		{"snapshot save x.yaml", "x.yaml"},
 		{"import x.yaml --data-dir d", `"holdfastd kv import FILE"`}, // succeeds, so the file is still a snapshot
 	} {
 		if out, err := runAsHoldfastd(c[0]); err != nil || !strings.Contains(out, c[1]) {

@@ -46,12 +46,14 @@ func (in *installation) checkBacklog(b datadir.Backlog, checksum bool) (warning 
 	return "", nil
 }
 
-// warnOfV2Keys covers the keys that applications wrote through etcd's v2 API, which are outside etcd's database.
-func (in *installation) warnOfV2Keys(got *Imported) {
-	if keys := datadir.V2Keys(in.file, in.set.WALDir); len(keys) > 0 {
-		got.addWarning(fmt.Sprintf("etcd's v2 store has keys (about %d, such as %q) that stay behind, because Holdfast has no v2 API; "+
-			"if an application needs those keys, move the application and its keys to the v3 API on etcd, then repeat the %s", len(keys), keys[0], in.command))
+// checkV2Keys covers the keys that applications wrote through etcd's v2 API, which are outside etcd's database.
+func (in *installation) checkV2Keys() (warning string, err error) {
+	keys := datadir.V2Keys(in.file, in.set.WALDir)
+	if len(keys) == 0 {
+		return "", nil
 	}
+	return in.consent(fmt.Sprintf("etcd's v2 store has keys (about %d, such as %q) that stay behind, because Holdfast has no v2 API", len(keys), keys[0]),
+		"if an application needs those keys, first move the application and its keys to the v3 API on etcd")
 }
 
 // addWarning appends a line to Warning, unless the line is empty.

@@ -292,13 +292,17 @@ func (in *installation) prepare() (got Imported, err error) {
 	if err != nil {
 		return got, err
 	}
+	v2Warning, err := in.checkV2Keys()
+	if err != nil {
+		return got, err
+	}
 	former, err := in.checkClusterSize(database)
 	if err != nil {
 		return got, err
 	}
 	got, err = in.build(database, in.set.Member, in.set.Cluster, in.set.Initial)
 	got.FormerVoters, got.Warning = former, warning
-	in.warnOfV2Keys(&got)
+	got.addWarning(v2Warning)
 	return got, err
 }
 

@@ -42,10 +42,11 @@ func RehearseImport(cfg settings.Config, file string, o ImportOptions) (got Impo
 	got.Member, got.Voters = in.set.Member, len(in.set.Initial.Members)
 	warning, backlogErr := in.checkBacklog(backlog, checksum)
 	got.Warning = warning
-	in.warnOfV2Keys(&got)
+	warning, v2Err := in.checkV2Keys()
+	got.addWarning(warning)
 	newerErr := in.checkNewerEtcd(&got)
 	got.FormerVoters, err = in.checkClusterSize(database)
-	return got, cmp.Or(backlogErr, in.checkDirectories(), err, newerErr)
+	return got, cmp.Or(backlogErr, v2Err, in.checkDirectories(), err, newerErr)
 }
 
 // checkDirectories makes the checks of an import that concern existing data, without the lock.

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
 
@@ -25,8 +24,8 @@ Use --live to decide whether to restart a member.
 
 A member is ready once it serves clients and its vote counts. The probe needs no login.
 As in etcd, a NOSPACE alarm doesn't fail the probe, because reads and deletes still work.
-Each endpoint is checked separately. If endpoints that pass belong to different clusters or
-lineages, the command warns, but keeps its exit code; "holdfast status" fails in that case.`
+Each endpoint is checked separately. Without --live, the command also fails if ready
+endpoints belong to different clusters or lineages.`
 
 func newHealth() *cobra.Command {
 	var (
@@ -56,7 +55,9 @@ func newHealth() *cobra.Command {
 			path = "/livez"
 		}
 		histories, err := probeAll(cmd.Context(), &f, config, path)
-		warnOfSeveralClusters(cmd.ErrOrStderr(), f.Members(), histories)
+		if !live { // a restart wouldn't help
+			err = errors.Join(err, checkOneCluster(f.Members(), histories))
+		}
 		return cli.ExitWith(cli.ExitUnavailable, err)
 	})
 	return cmd
@@ -81,17 +82,18 @@ func probeAll(ctx context.Context, f *conn.Flags, secure *tls.Config, path strin
 	return histories, errors.Join(problems...)
 }
 
-// warnOfSeveralClusters lists the endpoints' known histories, if any two differ.
-func warnOfSeveralClusters(w io.Writer, endpoints []string, histories []conn.History) {
+// checkOneCluster returns an error that lists the endpoints' known histories, if any two differ.
+func checkOneCluster(endpoints []string, histories []conn.History) error {
 	if !slices.ContainsFunc(histories, func(h conn.History) bool { return slices.ContainsFunc(histories, h.ForeignTo) }) {
-		return
+		return nil
 	}
-	fmt.Fprintln(w, "Warning: the endpoints don't form one cluster, so they have different data; run holdfast status with the same endpoints")
+	var list string
 	for i, h := range histories {
 		if h.Cluster != "" {
-			fmt.Fprintf(w, "  %s: %s\n", endpoints[i], cli.Visible(h.Describe()))
+			list += fmt.Sprintf("\n  %s: %s", endpoints[i], cli.Visible(h.Describe()))
 		}
 	}
+	return fmt.Errorf("the endpoints don't form one cluster, so they have different data; run holdfast status with the same endpoints%s", list)
 }
 
 // withRemedy adds the next step to the response of a member that is not ready.

@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -42,19 +44,16 @@ func TestHealth(t *testing.T) {
 	}
 }
 
-func TestHealthWarnsOfSeveralClusters(t *testing.T) {
+func TestHealthFailsForSeveralClusters(t *testing.T) {
 	pair, other := servertest.Start(t, 2), servertest.Start(t, 1)
 	withoutReport := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer withoutReport.Close()
-	for third, warns := range map[string]bool{other.Addr(0): true, withoutReport.URL: false} {
-		var stdout, stderr strings.Builder
-		cmd := newHealth()
-		cmd.SetOut(&stdout)
-		cmd.SetErr(&stderr)
-		cmd.SetArgs([]string{"--live", "--timeout", "1m", "--endpoints", strings.Join(append(pair.Endpoints(), third), ",")})
-		err := cmd.Execute()
-		if err != nil || stdout.Len() > 0 || warns != (stderr.Len() > 0) || warns && !strings.Contains(stderr.String(), third+": cluster ") {
-			t.Errorf("with %s: %v\n%s%s", third, err, &stdout, &stderr)
-		}
-	}
+	health := "health --timeout 1m --endpoints " + strings.Join(pair.Endpoints(), ",") + ","
+	poll.Within(t, poll.Limit, func() error {
+		_, own := holdfast(t, strings.Fields(health+withoutReport.URL)...)
+		_, others := holdfast(t, "health", "--endpoints", other.Addr(0))
+		return errors.Join(own, others)
+	})
+	expectRun(t, health+other.Addr(0), cli.ExitUnavailable, "don't form one cluster", other.Addr(0)+": cluster ")
+	expectRun(t, health+other.Addr(0)+" --live", 0)
 }

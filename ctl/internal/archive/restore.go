@@ -30,7 +30,7 @@ type Restored struct {
 	View *state.View
 	// Warnings say how the state may differ from the state that the user expects.
 	Warnings []string
-	// MayBeEarly is set if changes before the target's time may be absent, because the follower was not running then.
+	// MayBeEarly is set if changes before the target may be absent, because the follower was not running, or a file is missing.
 	MayBeEarly bool
 }
 
@@ -52,6 +52,7 @@ func (a *Archive) Restore(t Target) (*Restored, error) {
 			restored.addWarning("%s; the point doesn't depend on that data", damage)
 		}
 		if missing := a.missingEnd(span.History); missing != "" && t.Revision == 0 && !t.within(span) {
+			restored.MayBeEarly = true
 			restored.addWarning("%s is missing, unless a later history was deleted: the follower stored more changes after this point. Copy the archive again", missing)
 		}
 		if t.History == "" && len(a.Histories) > 1 {

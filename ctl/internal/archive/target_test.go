@@ -64,6 +64,9 @@ func TestMissingEndOfAnEarlierHistoryIsReported(t *testing.T) {
 	g.write(last(h.files).name(), nil)
 	r := g.restores(g.open(), Target{History: h.ID}, first, 2)
 	g.contains(fmt.Sprint(r.Warnings), last(h.files).name()+" is missing")
+	if !r.MayBeEarly || g.restores(g.open(), Target{History: h.ID, Revision: 2}, first, 2).MayBeEarly {
+		t.Error("a restore must refuse the truncated end, but accept its revision")
+	}
 	g.contains(fmt.Sprint(g.open().Suspicions()), last(h.files).name()+" is missing")
 }
 

@@ -120,13 +120,13 @@ func (r *Reader) Restore(t archive.Target) (*archive.Restored, error) {
 	return restored, r.Finish(err)
 }
 
-// RestoreExactly is Restore for a command that stores the point. It refuses a time whose revision is unknown. revisionFlag
-// is the command's flag for a revision.
+// RestoreExactly is Restore for a command that stores the point. It refuses a time or an end whose revision is unknown.
+// revisionFlag is the command's flag for a revision.
 func (r *Reader) RestoreExactly(t archive.Target, revisionFlag string) (*archive.Restored, error) {
 	restored, err := r.Restore(t)
 	if err == nil && restored.MayBeEarly {
 		return nil, fmt.Errorf("the archive doesn't show which revision was current at %v, so the point could lack earlier writes: find the revision with holdfast archive log, and pass %s %d or a later revision",
-			t.Time, revisionFlag, restored.Revision)
+			t, revisionFlag, restored.Revision)
 	}
 	return restored, err
 }

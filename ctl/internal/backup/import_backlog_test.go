@@ -2,6 +2,7 @@ package backup
 
 import (
 	"errors"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
@@ -73,5 +75,20 @@ func TestCommandsCheckEtcdWAL(t *testing.T) {
 				t.Errorf("%s, %v: want %q about etcd's WAL, got:\n%s", name, command, c.want, out)
 			}
 		}
+	}
+}
+
+func TestV2KeysNeedConsent(t *testing.T) {
+	database := etcdDatabase(t, "stopped", "stopped")
+	const store = `{"Root":{"Path":"/","Children":{"1":{"Path":"/1","Children":{"config":{"Path":"/1/config","Value":"x"}}}}}}`
+	snapshot := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), store)
+	checksum := crc32.Checksum(snapshot, crc32.MakeTable(crc32.Castagnoli))
+	file := protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), uint64(checksum))
+	file = protowire.AppendBytes(protowire.AppendTag(file, 2, protowire.BytesType), snapshot)
+	must(0, os.WriteFile(filepath.Join(filepath.Dir(database), "ffffffffffffffff-0000000000000000.snap"), file, 0o600))
+	for _, command := range []string{"import", "import --dry-run", "restore"} {
+		line := command + " " + database + " --skip-hash-check --data-dir " + filepath.Join(t.TempDir(), "data")
+		expectRun(t, line, cli.ExitData, `such as "/config"`, "--allow-missing-writes")
+		program.ExpectStderr(t, line+" --allow-missing-writes", "stay behind")
 	}
 }

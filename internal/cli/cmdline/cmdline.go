@@ -36,7 +36,9 @@ func Execute(root *cobra.Command, args []string) error {
 	if err := checkDashes(root, full); err != nil {
 		return err
 	}
-	warnOfSnapshot(root, full)
+	if err := checkSnapshotName(root, full); err != nil {
+		return err
+	}
 	root.SetArgs(full)
 	err := root.Execute()
 	if err == nil || full[0] != "serve" || cli.ExitCode(err) != cli.ExitUsage {

@@ -98,7 +98,7 @@ func (c *cluster) expectV2Warning(stage string) {
 	keys := c.v2Keys()
 	database := databaseOf(c.stop())
 	for _, flag := range []string{"--dry-run", "--data-dir=" + filepath.Join(c.t.TempDir(), "new")} {
-		out := run(c.t, holdfast, "import", database, "--skip-hash-check", flag)
+		out := run(c.t, holdfast, "import", database, "--skip-hash-check", "--allow-missing-writes", flag)
 		example := v2Example.FindStringSubmatch(out)
 		if (example != nil) != (len(keys) > 0) || example != nil && example[1] != fmt.Sprintf("%d, such as %q", len(keys), slices.Min(keys)) {
 			c.t.Errorf("%s: etcd lists the v2 keys %q, but import %s printed:\n%s", stage, keys, flag, out)

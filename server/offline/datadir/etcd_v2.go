@@ -21,8 +21,8 @@ import (
 //	metadata   2 index
 
 // V2Keys returns the sorted keys that applications have in the v2 store beside a database at FOLDER/snap/db. The WAL is
-// in walDir, or else in FOLDER/wal. Any other file has no such keys. Unreadable files are skipped, because the result
-// serves only a warning.
+// in walDir, or else in FOLDER/wal. Any other file has no such keys. Unreadable files are skipped, because the import
+// judges the WAL by itself.
 func V2Keys(database, walDir string) []string {
 	folder := etcdFolderOf(database)
 	if folder == "" {
