@@ -28,9 +28,9 @@ type Config struct {
 	// member's disk was rolled back, that is, replaced with an older copy (see [Life]). If Nonce is 0, peers
 	// cannot detect a rollback of this member.
 	Nonce uint64
-	// Lineages allows a leader to assign the cluster a [Lineage], a random ID that distinguishes it from other
-	// clusters bootstrapped with the same settings. The leader first waits for every peer to report that it can
-	// decode the new entry format, but eventually stops waiting for a peer that has never started. If Lineages
+	// Lineages gives the cluster a [Lineage], a random ID that distinguishes it from other clusters bootstrapped
+	// with the same settings. The first election then needs every voter's vote, the first entry records the lineage
+	// and the voters' disks, and Propose returns ErrNotReady until that entry is committed. If Lineages
 	// is set, the driver must store and restore the Stamps fields of SnapshotMeta and DiskState.
 	Lineages bool
 	// RevisionFloor is the lowest revision at which this member's state machine may continue after the
@@ -259,7 +259,7 @@ var (
 	// a time (thesis §4.1).
 	ErrConfigPending = errors.New("raft: a configuration change is in progress")
 	// ErrNotReady means that the leader cannot change the membership yet, because it has not
-	// committed an entry in its term.
+	// committed an entry in its term. For a command, it means that the cluster's [Lineage] is not committed yet.
 	ErrNotReady = errors.New("raft: the leader has not committed in its term yet")
 	// ErrBadTransferee means that the target of a leadership transfer is not another voter.
 	ErrBadTransferee = errors.New("raft: transferee is not a voter")

@@ -302,8 +302,11 @@
 // # Extension: divergent histories (lineage.go, stamp.go, peer_reports.go, conflict.go)
 //
 // Members that have lost data can form a quorum and resume from an earlier state,
-// reusing terms and indexes. Three rules limit the damage:
+// reusing terms and indexes. Four rules limit the damage:
 //
+//   - With Config.Lineages, only all voters together elect the first leader. That
+//     leader's first entry records the [Lineage] and every voter's incarnation, and
+//     no command is accepted before the lineage is committed.
 //   - A member votes only for a log that contains every entry that a reachable
 //     peer knows to be committed, and ignores a leader whose term is older than
 //     such an entry. After startup it waits briefly for its peers' reports.

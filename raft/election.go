@@ -82,7 +82,7 @@ func (n *Node) mayCampaign() Reason {
 		return ReasonNotVoter
 	case n.awaitsReports():
 		return ReasonStarted
-	case n.peerReports.lacksCommitted(n.log.end()), n.peerReports.bootstrapHeld && n.log.last() == 0:
+	case n.peerReports.lacksCommitted(n.log.end()):
 		return ReasonLogBehind
 	}
 	for k := len(n.configs.stack) - 1; k >= 0; k-- {
@@ -168,17 +168,23 @@ func (n *Node) countOwnVote() {
 // possible, this member becomes a follower.
 func (n *Node) tally() {
 	switch {
-	case n.ballot.won(n.config()):
+	case n.ballot.won(n.config()) && !n.lacksFounder(&n.ballot):
 		if n.role == PreCandidate {
 			n.becomeCandidate(ReasonPreVoteWon)
 			return
 		}
 		n.becomeLeader()
-	case n.ballot.lost(n.config()):
+	case n.ballot.lost(n.config()), n.founding() && len(n.ballot.refused) > 0:
 		n.noteElectionLost()
 		n.becomeFollower(n.term, 0, ReasonElectionLost, 0)
 		n.retryCampaignSoon()
 	}
+}
+
+// lacksFounder reports whether the election would found a cluster, and b lacks a voter's vote (see founding).
+func (n *Node) lacksFounder(b *ballot) bool {
+	absent := func(m Member) bool { return m.votes() && !slices.Contains(b.granted, m.ID) }
+	return n.founding() && slices.ContainsFunc(n.config().Members, absent)
 }
 
 // onPreVoteReply counts a pre-vote response. A grant counts only if it is for the next term.
@@ -217,6 +223,7 @@ func (n *Node) becomeLeader() {
 	n.leaderState = newLeaderState(n.log.last() + 1)
 	n.leaderState.uncommittedBytes = n.uncommittedInMemory()
 	n.syncProgress()
+	n.beginLineage()
 	n.appendOwn(EntryNoop, n.termStamp())
 	n.event(EventBecameLeader, ReasonElectionWon, 0, n.leaderState.noop)
 }

@@ -170,38 +170,6 @@ func TestLeaderIsHeldToItsDurableIndex(t *testing.T) {
 	}
 }
 
-func TestLineageWaitsForEveryVersion(t *testing.T) {
-	for name, c := range map[string]struct {
-		bound       Incarnation
-		report      PeerReport
-		early, late bool
-	}{
-		"a current peer":            {102, PeerReport{ID: 2, ReadsLineage: true}, true, true},
-		"an earlier release":        {0, PeerReport{ID: 2}, false, false},
-		"a peer that is down":       {102, PeerReport{}, false, false},
-		"a peer that never started": {0, PeerReport{}, false, true},
-	} {
-		n := witness(t, func(cfg *Config, d *DiskState) {
-			config := conf("1v", "2l")
-			config.Members[1].Incarnation = c.bound
-			cfg.Lineages, *d = true, DiskState{Snapshot: SnapshotMeta{Config: ConfigAt{Config: config}}}
-		})
-		n.Report(c.report)
-		run := func(timeouts int) bool {
-			for range timeouts * n.cfg.ElectionTicks {
-				n.Tick()
-				if write := n.Output(Credit{Persist: true}).Persist; write != nil {
-					n.Persisted(write.Write)
-				}
-			}
-			return n.Status().Lineage() != 0
-		}
-		if early, late := run(5), run(absentTimeouts); early != c.early || late != c.late {
-			t.Errorf("%s: a lineage at once %t, later %t", name, early, late)
-		}
-	}
-}
-
 func TestLineageAndStampsAreEncoded(t *testing.T) {
 	st := witness(t, nil).Status()
 	meta := SnapshotMeta{Last: EntryID{2, 8}, Config: st.Config, Stamps: st.Stamps}

@@ -6,8 +6,8 @@ import (
 )
 
 // seenIncarnation records the disk ID ([Incarnation]) in the first message received from a peer. That ID
-// serves as the peer's expected disk until the configuration records one. An empty member makes no exception: the
-// first disk may have committed entries with other voters while this member was cut off.
+// serves as the peer's expected disk until the configuration records one. Until a cluster is founded, the latest
+// disk counts instead: the election needs every voter, so a voter that has an earlier disk's entries prevents it.
 type seenIncarnation struct {
 	id          NodeID
 	incarnation Incarnation
@@ -28,6 +28,9 @@ func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 	if !found {
 		n.firstSeen = slices.Insert(n.firstSeen, k, seenIncarnation{from, inc})
 		return true
+	}
+	if n.founding() {
+		n.firstSeen[k].incarnation = inc
 	}
 	return n.firstSeen[k].incarnation == inc
 }
@@ -67,14 +70,22 @@ func (n *Node) ownIncarnationValid() bool {
 
 // bindIncarnations appends a configuration entry that records ("binds") the members' disk IDs ([Incarnation])
 // that the leader has seen but the configuration lacks. A new leader waits up to an election timeout to hear
-// from every member, so that one entry can cover them all. The same entry assigns the cluster its [Lineage],
-// if the cluster needs one.
+// from every member, so that one entry can cover them all. It doesn't wait if the cluster still needs a [Lineage].
 func (n *Node) bindIncarnations() {
 	if n.mayChangeConfig() != nil {
 		return
 	}
-	next := n.config().Clone()
-	bound, missing := 0, 0
+	next, bound, missing := n.withKnownIncarnations()
+	waited := missing == 0 || n.leaderState.ticks >= n.cfg.ElectionTicks
+	if n.needsLineage(&next) || bound > 0 && waited {
+		n.appendBound(next)
+	}
+}
+
+// withKnownIncarnations returns the active configuration with the disk IDs that this member has seen. It also returns
+// how many IDs it has added, and how many are still missing.
+func (n *Node) withKnownIncarnations() (next Configuration, bound, missing int) {
+	next = n.config().Clone()
 	for k := range next.Members {
 		m := &next.Members[k]
 		if m.Incarnation != 0 {
@@ -86,9 +97,10 @@ func (n *Node) bindIncarnations() {
 			missing++
 		}
 	}
-	if bound == 0 && !n.needsLineage(&next) || missing > 0 && n.leaderState.ticks < n.cfg.ElectionTicks {
-		return
-	}
+	return next, bound, missing
+}
+
+func (n *Node) appendBound(next Configuration) {
 	next.Context = nil // no client requested this change
 	id := n.appendConfig(next)
 	n.event(EventIncarnationsBound, ReasonNone, 0, id.Index)

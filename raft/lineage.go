@@ -1,7 +1,5 @@
 package raft
 
-import "slices"
-
 // Lineage is the identity of a cluster's history. Two clusters that were bootstrapped with the same
 // settings have the same cluster ID and member IDs, and use the same terms and indexes for
 // different entries. Only their lineages tell them apart. Every configuration inherits the lineage
@@ -32,35 +30,32 @@ const (
 	Forced
 )
 
-// needsLineage reports whether the leader should add a [Lineage], the random ID of the cluster's history, to
-// the configuration c. It should if c has none yet, Config.Lineages is set, and every member's release can
-// decode a configuration with a lineage. A restored cluster without a lineage always gets one, because its
-// initial configuration already uses that encoding.
+// needsLineage reports whether the leader must add a [Lineage], the random ID of the cluster's history, to
+// the configuration c.
 func (n *Node) needsLineage(c *Configuration) bool {
-	unable := func(m Member) bool { return m.ID != n.cfg.ID && !n.readsLineage(m) }
-	return c.Lineage.ID == 0 && (c.Lineage.Origin == Restored || n.cfg.Lineages && !slices.ContainsFunc(c.Members, unable))
+	return c.Lineage.ID == 0 && (n.cfg.Lineages || c.Lineage.Origin == Restored)
 }
 
-// absentTimeouts is how many election timeouts the leader waits for a member that has never started before it
-// assigns the cluster's [Lineage]. The leader cannot tell whether that member's software version can decode a
-// lineage. It proceeds anyway, because the member has no data and may never start.
-const absentTimeouts = 60
-
-// readsLineage reports whether the leader may assume that the member m can decode a configuration with a
-// [Lineage]. It may if m has reported so, or if m has never started and the leader has waited for
-// absentTimeouts election timeouts.
-func (n *Node) readsLineage(m Member) bool {
-	if r, ok := n.peerReports.find(m.ID); ok {
-		return r.ReadsLineage
-	}
-	return m.Incarnation == 0 && n.leaderState.absentTicks(m.ID) >= absentTimeouts*n.cfg.ElectionTicks
+// awaitsLineage reports whether the leader must refuse commands, because the cluster's [Lineage] is not committed yet.
+// A command without a lineage could not be told from another history's command at the same index and term.
+func (n *Node) awaitsLineage() bool {
+	lineage := &n.config().Lineage
+	return n.cfg.Lineages && (lineage.ID == 0 || lineage.Index > n.log.commit)
 }
 
-func (l *leaderState) absentTicks(id NodeID) int {
-	if p := l.find(id); p != nil {
-		return p.silentTicks
+// founding reports whether an election of this member would found a cluster. Such an election needs the vote of every
+// voter. A majority of empty disks may have lost its data, and only the remaining voters can show that.
+func (n *Node) founding() bool { return n.cfg.Lineages && n.log.last() == 0 }
+
+// beginLineage makes the cluster's [Lineage] a new leader's first entry, if the cluster has none. The entry changes no
+// voter, so it need not wait for a commit in the leader's term. If an earlier change is still in progress, the lineage
+// follows that change (see bindIncarnations).
+func (n *Node) beginLineage() {
+	if n.needsLineage(n.config()) && !n.configPending() {
+		next, _, _ := n.withKnownIncarnations()
+		n.appendBound(next)
+		n.leaderState.noop++ // the no-op follows this entry
 	}
-	return 0
 }
 
 // addLineage gives the configuration c a new random [Lineage], the ID of the cluster's history, if the

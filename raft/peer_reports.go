@@ -12,9 +12,6 @@ type PeerReport struct {
 	// a peer refuses the connection without reporting Commit, so this member can't tell which candidates are up to
 	// date. This member neither votes nor campaigns until the peer's next report, or until the leader changes.
 	Excludes bool
-	// ReadsLineage is true if the peer's release can decode log entries that contain a [Lineage] or a
-	// [Stamp].
-	ReadsLineage bool
 	// RevisionFloor is the lowest revision at which the peer's state machine may continue (see
 	// Lineage.RevisionFloor). It is set only by a peer that was restored from a backup and has had no leader
 	// since.
@@ -33,59 +30,32 @@ type PeerReport struct {
 // entry that any peer has reported as committed. If no disk has lost data, every candidate that can
 // win has that entry, so the rule does not reduce availability.
 type peerReports struct {
-	list          []storedReport
+	list          []PeerReport
 	highestCommit EntryID // the latest entry that any peer has reported as committed
 	// provisional is true if highestCommit may have been reported before this member's log listed its disk.
 	provisional bool
 	// waitTicks is how much longer a starting member waits for missing reports.
 	waitTicks int
-	// bootstrapHeld is true while this member must not campaign with an empty log (see Node.HoldFounding).
-	bootstrapHeld bool
 }
-
-// storedReport is a peer's latest report.
-type storedReport struct {
-	PeerReport
-	// stale is true if the peer has been unreachable since, and may have committed entries unnoticed.
-	stale bool
-}
-
-// HoldFounding suspends (true) or resumes (false) the bootstrap of a new cluster. While bootstrap is suspended,
-// this member does not campaign if its log is empty. The driver suspends bootstrap while the process at a
-// peer's address has data from another cluster.
-func (n *Node) HoldFounding(hold bool) { n.peerReports.bootstrapHeld = hold }
 
 // Report records the state that a peer reported about itself when it connected, such as its last committed
 // entry. The driver calls Report before it delivers that peer's first message.
 func (n *Node) Report(r PeerReport) {
 	w := &n.peerReports
-	w.list = slices.DeleteFunc(w.list, func(old storedReport) bool {
+	w.list = slices.DeleteFunc(w.list, func(old PeerReport) bool {
 		return old.ID == r.ID || len(w.list) >= MembersMax && !n.configs.containsMember(old.ID, n.log.commit)
 	})
-	w.list = append(w.list, storedReport{PeerReport: r})
+	w.list = append(w.list, r)
 	w.raise(r)
 	w.provisional = w.provisional || n.log.last() == 0 || !n.listedIn(n.config())
-	if n.log.last() == 0 && n.hasCurrentReports() {
+	if n.founding() {
 		// The peers may have been wiped and started over, and a commit that they reported earlier would keep this
-		// empty member from joining them. Forget that commit only if no absent voter can still hold the entry.
+		// empty member from joining them. An absent voter may still hold that entry, but the election needs its vote.
 		w.highestCommit = EntryID{}
 		for _, r := range w.list {
-			w.raise(r.PeerReport)
+			w.raise(r)
 		}
 	}
-	// The first leader of a new cluster steps down if a peer has committed entries that the leader
-	// lacks. If it kept leading, it would write different entries with the same terms and indexes.
-	if n.role == Leader && n.ConfigAt().Index == 0 && w.lacksCommitted(n.log.end()) {
-		n.becomeFollower(n.term, 0, ReasonLogBehind, r.ID)
-	}
-}
-
-// hasCurrentReports reports whether every other voter has reported, and has not been unreachable since.
-func (n *Node) hasCurrentReports() bool {
-	return !slices.ContainsFunc(n.config().Members, func(m Member) bool {
-		r, reported := n.peerReports.find(m.ID)
-		return m.votes() && m.ID != n.cfg.ID && (!reported || r.stale)
-	})
 }
 
 // raise advances highestCommit to r.Commit, unless highestCommit is already later.
@@ -127,7 +97,7 @@ func (w *peerReports) lacksCommitted(end EntryID) bool {
 // excluded reports whether a peer has committed a configuration that removes this member or replaces its disk
 // (see PeerReport.Excludes).
 func (w *peerReports) excluded() bool {
-	return slices.ContainsFunc(w.list, func(r storedReport) bool { return r.Excludes })
+	return slices.ContainsFunc(w.list, func(r PeerReport) bool { return r.Excludes })
 }
 
 // leaderChanged is called when this member gains, changes or loses its leader. It lifts two restrictions on
@@ -139,8 +109,8 @@ func (w *peerReports) leaderChanged() {
 	}
 }
 
-func (w *peerReports) find(id NodeID) (*storedReport, bool) {
-	if i := slices.IndexFunc(w.list, func(r storedReport) bool { return r.ID == id }); i >= 0 {
+func (w *peerReports) find(id NodeID) (*PeerReport, bool) {
+	if i := slices.IndexFunc(w.list, func(r PeerReport) bool { return r.ID == id }); i >= 0 {
 		return &w.list[i], true
 	}
 	return nil, false

@@ -32,7 +32,7 @@ func (n *Node) reportOf(id NodeID) PeerReport {
 		return PeerReport{Priority: n.cfg.Priority, ElectionTicks: n.cfg.ElectionTicks}
 	}
 	if r, ok := n.peerReports.find(id); ok {
-		return r.PeerReport
+		return *r
 	}
 	return PeerReport{}
 }

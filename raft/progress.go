@@ -7,7 +7,7 @@ import (
 
 // leaderState is the state that only a leader has.
 type leaderState struct {
-	noop     Index       // index of the no-op entry that began this term
+	noop     Index       // index of this term's no-op entry
 	progress []*progress // one per peer, sorted by ID
 	dirty    bool        // whether the next Output must check for anything to replicate
 	ticks    int         // ticks since this member became leader

@@ -13,7 +13,7 @@ import (
 // Propose appends only to the in-memory log. The next Output replicates and persists all proposals
 // since the previous Output as a batch.
 //
-// Errors: ErrNotLeader, ErrTransferring, ErrOverloaded, ErrTooLarge.
+// Errors: ErrNotLeader, ErrTransferring, ErrNotReady, ErrOverloaded, ErrTooLarge.
 func (n *Node) Propose(data [][]byte) (EntryID, error) {
 	if len(data) == 0 {
 		panic("raft: Propose without data")
@@ -23,6 +23,8 @@ func (n *Node) Propose(data [][]byte) (EntryID, error) {
 		return EntryID{}, ErrNotLeader
 	case n.leaderState.transferee != 0:
 		return EntryID{}, ErrTransferring
+	case n.awaitsLineage():
+		return EntryID{}, ErrNotReady
 	case max(n.leaderState.uncommittedBytes, n.writer.waitingBytes) >= n.cfg.UncommittedBytesMax:
 		return EntryID{}, ErrOverloaded
 	}
@@ -315,9 +317,6 @@ func (n *Node) onRejected(p *progress, m *Message) {
 // PeerUnreachable reports that messages to a member were lost. The leader stops pipelining to that
 // member, and probes from the last entry that the member is known to have.
 func (n *Node) PeerUnreachable(id NodeID) {
-	if r, ok := n.peerReports.find(id); ok {
-		r.stale = true
-	}
 	if n.role != Leader {
 		return
 	}

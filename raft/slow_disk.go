@@ -121,7 +121,7 @@ func (n *Node) onVoteAfterTimeout(m *Message) {
 		return
 	}
 	b.record(m.From, !m.Reject)
-	if b.won(n.config()) {
+	if b.won(n.config()) && !n.lacksFounder(b) {
 		n.becomeLeader()
 	}
 }

@@ -40,9 +40,10 @@ func stampOf(e *Entry) uint64 {
 }
 
 // termStamp returns the payload of a new leader's no-op entry: a random non-zero value that identifies this
-// leader (see [Stamp]). It returns nil if the cluster has no [Lineage] yet.
+// leader (see [Stamp]). It returns nil if the cluster has no [Lineage] yet, and in the term that begins the lineage,
+// whose ID is that term's stamp.
 func (n *Node) termStamp() []byte {
-	if n.config().Lineage.ID == 0 {
+	if active := n.configs.active(); active.Config.Lineage.ID == 0 || active.At.Term == n.term {
 		return nil
 	}
 	return binary.LittleEndian.AppendUint64(nil, n.ids.Uint64()|1)

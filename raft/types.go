@@ -38,7 +38,7 @@ func (id EntryID) String() string { return fmt.Sprintf("%d@%d", id.Index, id.Ter
 type EntryType uint8
 
 const (
-	// EntryNoop is the first entry that a leader appends in its term (Raft §8). Its data is empty
+	// EntryNoop is the first entry that a leader appends in its term (Raft §8), unless a [Lineage] precedes it. Its data is empty
 	// or a [Stamp].
 	EntryNoop EntryType = iota
 	// EntryCommand holds commands of the replicated state machine.

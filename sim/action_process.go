@@ -134,7 +134,7 @@ func doCampaign(w *World, a *Action) bool {
 	node := raftOf(n.rep)
 	for _, m := range n.config0.Members {
 		if m.ID != n.id && !n.canDial(w.node(m.ID)) {
-			node.Report(raft.PeerReport{ID: m.ID, ReadsLineage: true})
+			node.Report(raft.PeerReport{ID: m.ID})
 		}
 	}
 	term := node.Term()

@@ -29,7 +29,7 @@ func (n *Node) openSockets(started *recovery.Started) {
 		return
 	}
 	s := &sockets{process: process{n, n.life}}
-	config := peering.Config{URLs: []string{n.at.own}, Vouched: n.vouchedFor()}
+	config := peering.Config{Vouched: n.vouchedFor()}
 	if n.w.plan.Drawn {
 		s.home, config.Home = started.OpenHome()
 	}

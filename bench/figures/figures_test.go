@@ -42,7 +42,7 @@ var samples = map[string][]string{
 	"conformance":  {"Of 119 cases, 119 passed, 0 failed and 0 were skipped."},
 	"sim":          {"All 2 seeds of `1..2` passed, in 0.1 simulated hours. 0 of them"},
 	"sim-coverage": {"| 2588 | 60.6% |", "4 of the 72 calls"},
-	"operators":    {"All 87 sequences passed: 8 `refounded`, 3 `forked`, 0 `truncated` and 0 `undetected`."},
+	"operators":    {"All 87 sequences passed: 8 `refounded`, 3 `forked` and 0 `truncated`."},
 	"torture":      {"211 operations were acknowledged across 2 elections"},
 }
 

@@ -66,7 +66,7 @@ func simResult(o *output) string {
 // operatorCampaign is the output of `holdfast sim operators -o json`.
 type operatorCampaign struct {
 	Sequences int
-	Limits    struct{ Refounded, Forked, Truncated, Undetected int }
+	Limits    struct{ Refounded, Forked, Truncated int }
 	Failures  []any
 }
 
@@ -89,8 +89,8 @@ func networksResult(o *output) string {
 
 func operatorsResult(o *output) string {
 	c := passedCampaigns(o, 1)[0]
-	return fmt.Sprintf("All %s sequences passed: %s `refounded`, %s `forked`, %s `truncated` and %s `undetected`.", grouped(c.Sequences),
-		grouped(c.Limits.Refounded), grouped(c.Limits.Forked), grouped(c.Limits.Truncated), grouped(c.Limits.Undetected))
+	return fmt.Sprintf("All %s sequences passed: %s `refounded`, %s `forked` and %s `truncated`.", grouped(c.Sequences),
+		grouped(c.Limits.Refounded), grouped(c.Limits.Forked), grouped(c.Limits.Truncated))
 }
 
 func coverageTable(o *output) string { return o.match(`(?s)^(\| package .* that they see\.)$`)[0] }

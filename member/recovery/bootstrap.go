@@ -21,6 +21,9 @@ var ErrClusterRunning = errors.New("cannot bootstrap a new cluster (--initial-cl
 // The peers that respond may be processes of an earlier cluster that are shutting down, so a failed check is retried
 // until joinTimeout.
 func (s *starter) bootstrap() error {
+	if len(s.set.Others) == 0 && s.set.MayHavePeers {
+		return s.listenForCluster()
+	}
 	var previous []Response
 	try := func() error {
 		responses := s.host.Survey(s.set.Others)

@@ -74,10 +74,7 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 		refusal = &transport.Refusal{Code: transport.RefusedRemoved, Reason: "member " + peer.From.String() + " was removed from the cluster"}
 	}
 	if refusal == nil {
-		if i := slices.IndexFunc(m.accepted, from(peer.From)); i >= 0 && m.accepted[i].hello.Incarnation != peer.Incarnation {
-			m.changedDisk = peer.From
-		}
-		m.accepted, m.handshakeCommit = remember(m.accepted, c), max(m.handshakeCommit, report.Commit.Index)
+		m.accepted = remember(m.accepted, c)
 		report.Priority = peer.Priority
 		report.ElectionTicks = int(min(peer.ElectionMicros/uint64(m.cfg.TickMicros), math.MaxInt32))
 	}
@@ -98,7 +95,7 @@ func tooOld(id raft.NodeID) string {
 func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
 	own := HistoryOf(&self.Raft)
 	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
-	report := raft.PeerReport{ID: peer.From, ReadsLineage: true}
+	report := raft.PeerReport{ID: peer.From}
 	if c.relation != Same {
 		m.foreignPeers = remember(m.foreignPeers, c)
 		return c, report
@@ -109,7 +106,6 @@ func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *Hist
 	// new to the cluster and its configuration lists the peer.
 	if _, listed := self.Raft.Config.Config.Find(peer.From); listed && own.newcomer() || commonPast(own, history) {
 		report.Commit, report.RevisionFloor = history.Commit, history.RevisionFloor
-		m.sawCommonHistory = true
 	}
 	return c, report
 }

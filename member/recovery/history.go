@@ -79,14 +79,10 @@ const (
 )
 
 // Relate compares the histories of two members with the same cluster ID. It is symmetric for non-nil arguments. A nil
-// peer has sent no history in its roster, as etcd does. Such a peer can't belong to a cluster that has a lineage,
-// but nothing else is known about it.
+// peer has sent no history in its roster, as etcd does.
 func Relate(own, peer *History) Relation {
-	switch {
-	case peer == nil && own.Established:
+	if peer == nil {
 		return Foreign
-	case peer == nil:
-		return Same
 	}
 	common, differ := commonPast(own, peer), diverged(own, peer)
 	switch {

@@ -32,7 +32,7 @@ func (s *Started) OpenHome() (*HomeFile, transport.Home) {
 	}
 	home := f.stored.Home
 	if own, listed := self.Raft.Config.Config.Find(self.Raft.ID); listed && len(home.URLs) == 0 && !self.soleVoter() {
-		urls := append(strings.Split(own.Address, ","), s.Monitor.set.URLs...)
+		urls := strings.Split(own.Address, ",")
 		_ = f.Save(transport.Home{URLs: transport.DigestURLs(urls...)}) // the driver's next Save reports a lasting error
 	}
 	return f, home

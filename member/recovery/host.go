@@ -27,6 +27,8 @@ type Settings struct {
 	Force       bool   // --force-new-cluster
 	NeverRejoin bool   // --rejoin=never
 	LearnersMax int
+	// MayHavePeers is true if other members may know this member's peer URLs, although the settings list no such member.
+	MayHavePeers bool
 	// RejoinPauses, if not nil, overrides rejoinPauses: how long a member waits to rejoin after its state has
 	// diverged from the majority's. Element i applies after i earlier divergences in a row.
 	RejoinPauses []time.Duration
@@ -48,7 +50,7 @@ type Host interface {
 	// Listen starts to answer peers' requests at this member's peer URLs with the data in w. It doesn't block, and
 	// serves until stop is called.
 	Listen(w Waiting) (stop func(), err error)
-	// Callers returns the latest handshake message of each peer in this cluster that has tried to connect to this
+	// Callers returns the latest handshake message of each peer, of any cluster, that has tried to connect to this
 	// member since Listen was called.
 	Callers() []transport.Hello
 	// SameURLs reports whether two lists of URLs resolve to the same addresses. The error wraps ErrUnresolved
@@ -120,6 +122,5 @@ var (
 	ErrHasData    = errors.New("the peer has data and is waiting for its cluster")
 	ErrNotListed  = errors.New("the cluster no longer lists this member")
 	ErrElsewhere  = errors.New("this process is not accepted as the member")
-	ErrOldVersion = errors.New("a member's version is too old for the rejoin")
 	ErrUnresolved = errors.New("cannot resolve a host name")
 )

@@ -26,13 +26,6 @@ type Monitor struct {
 	accepted     []contact // the last accepted handshake of each peer
 	foreignPeers []contact // recently refused peers whose history is Foreign or in Conflict
 	refusals     refusals
-	// sawCommonHistory is true once compareHistory has trusted a peer's commit position: either the two logs provably
-	// have a common past, or this member is new to the cluster and its configuration lists the peer.
-	sawCommonHistory bool
-	// handshakeCommit is the highest commit index that an accepted handshake has reported to Raft.
-	handshakeCommit raft.Index
-	// changedDisk is the last peer that was accepted with another disk than in its previous handshake, or 0.
-	changedDisk raft.NodeID
 
 	silentDue time.Duration   // when askSilent next queries the peers that send no messages
 	reports   []replica.Event // information about peers for Raft; the next Tick returns it in Actions.Events
@@ -101,7 +94,6 @@ func (m *Monitor) Tick(self Self) (a Actions) {
 	}
 	m.askSilent(&self, &a)
 	m.checkRefusals(&self, &a)
-	m.suspendBootstrap(&self, &a)
 	return a
 }
 
@@ -123,11 +115,11 @@ func (m *Monitor) handleForeignPeer(self *Self, c *contact, a *Actions) {
 
 // conflictAlarm returns the event that raises the conflict alarm for peer. It returns nil if the alarm is already
 // active or the peer isn't a member. It also returns nil while the cluster can't commit the alarm, because it has no
-// leader or no history ID (lineage).
+// leader.
 func (s *Self) conflictAlarm(peer raft.NodeID) replica.Event {
 	alarm := state.Alarm{Member: uint64(peer), Kind: state.AlarmConflict}
 	_, listed := s.Raft.Config.Config.Find(peer)
-	if !listed || s.Raft.Leader == 0 || s.Raft.Lineage() == 0 || slices.Contains(s.Alarms, alarm) {
+	if !listed || s.Raft.Leader == 0 || slices.Contains(s.Alarms, alarm) {
 		return nil
 	}
 	body := state.AppendBody(nil, &state.AlarmRequest{Activate: true, Member: alarm.Member, Kind: alarm.Kind})
@@ -210,24 +202,10 @@ func (m *Monitor) Conditions(self Self) (list []reason.Condition) {
 			list = append(list, reason.Condition{Code: reason.PeerOtherLineage, Text: "refusing " + peers + ", whose data has a different lineage"})
 		}
 	}
-	if m.awaitsLostCommit(&self.Raft) {
-		list = append(list, reason.Condition{Code: reason.NoLeader, Text: "this member is empty, and the peer that reported committed entries " +
-			"has lost them. Start the other voters, which may have the data. To bootstrap an empty cluster without those voters, restart this member"})
-	} else if row, _ := self.Raft.Config.Config.Find(m.changedDisk); row.Voter && row.Incarnation == 0 && self.Raft.Leader == 0 {
-		list = append(list, reason.Condition{Code: reason.NoLeader, Text: "member " + row.ID.String() + " has returned with another disk, and its " +
-			"first disk may have acknowledged writes. Start the other voters. If those voters have never run, restart this member"})
-	}
 	if m.forceIgnored {
 		list = append(list, reason.Condition{Code: reason.ForceFlagIgnored, Text: forceIgnored})
 	}
 	return list
-}
-
-// awaitsLostCommit reports whether this empty member has heard of a commit that its peers no longer report. Raft then
-// stays out of a bootstrap until every voter has reported (see [raft.Node.Report]).
-func (m *Monitor) awaitsLostCommit(st *raft.Status) bool {
-	reports := func(c contact) bool { return c.history.Commit.Index >= m.handshakeCommit }
-	return st.Last == 0 && st.Leader == 0 && m.handshakeCommit > 0 && !slices.ContainsFunc(m.accepted, reports)
 }
 
 // addressOwner returns the ID of another member whose peer URL this process advertises, or 0 if there is none. A

@@ -3,9 +3,7 @@ package recovery
 import (
 	"errors"
 	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
@@ -75,20 +73,6 @@ func TestDamageHidesNoConflictFromRejoin(t *testing.T) {
 		if _, err := Start(host, Settings{URLs: []string{"http://n1"}}, repairConfig(own.store(t, 1), 1)); !errors.Is(err, errStillWaiting) {
 			t.Errorf("entry %d is damaged: %v", damaged, err)
 		}
-	}
-}
-
-// Peers that prove no common past may be an empty twin.
-func TestRefusalWithoutProofReplacesNoData(t *testing.T) {
-	m, self := running(t, boundLog(7, raft.Lineage{}))
-	for _, peer := range []raft.NodeID{2, 3} {
-		m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: peer, Incarnation: 99, History: (&History{Disk: Disk{peer, 99}}).Encode()})
-		m.Dialled(self, peer, &transport.Refusal{Code: transport.RefusedIncarnation})
-	}
-	m.Tick(self)
-	self.Now += time.Hour
-	if a := m.Tick(self); len(a.Events) > 0 || !errors.Is(a.Exit, ErrRefused) {
-		t.Errorf("%+v", a)
 	}
 }
 
@@ -201,36 +185,5 @@ func TestStateHashesNeedProofOfOneHistory(t *testing.T) {
 		if refusal != nil || m.Trusts(self, 2) != c.trusted {
 			t.Errorf("%s: refusal %v, want trusted = %t", name, refusal, c.trusted)
 		}
-	}
-}
-
-func TestEmptyMemberExplainsWaitForLostCommit(t *testing.T) {
-	m, self := running(t, foundedLog(7))
-	self.Raft = raft.Status{ID: 1, Incarnation: 1}
-	self.Raft.Config.Config.Members = []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
-	m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, History: member(2).Encode()})
-	if list := m.Conditions(self); len(list) > 0 {
-		t.Errorf("while the peer has its data: %v", list)
-	}
-	m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, History: (&History{Disk: Disk{2, 999}}).Encode()})
-	if list := m.Conditions(self); len(list) != 1 || !strings.Contains(list[0].Text, "restart this member") {
-		t.Errorf("after the peer was wiped: %v", list)
-	}
-}
-
-func TestEmptyMemberExplainsRefusalOfSecondDisk(t *testing.T) {
-	m, self := running(t, foundedLog(7))
-	self.Raft = raft.Status{ID: 1, Incarnation: 1}
-	self.Raft.Config.Config.Members = []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
-	for _, disk := range []raft.Incarnation{102, 102, 202, 202} {
-		m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, Incarnation: disk, History: (&History{Disk: Disk{2, disk}}).Encode()})
-		list := m.Conditions(self)
-		if advised := len(list) == 1 && strings.Contains(list[0].Text, "restart this member"); advised != (disk == 202) {
-			t.Errorf("after a handshake of disk %d: %v", disk, list)
-		}
-	}
-	self.Raft.Leader = 3
-	if len(m.Conditions(self)) > 0 {
-		t.Errorf("with a leader: %v", m.Conditions(self))
 	}
 }

@@ -13,10 +13,11 @@ import (
 
 // Readmission is the request of a member that has lost durable state to rejoin with a new disk.
 type Readmission struct {
-	Member       uint64 `json:"member"`
-	Incarnation  uint64 `json:"incarnation"` // the ID of the new disk
-	Learner      bool   `json:"learner,omitempty"`
-	ReadsLineage bool   `json:"reads_lineage,omitempty"`
+	Member      uint64 `json:"member"`
+	Incarnation uint64 `json:"incarnation"` // the ID of the new disk
+	Learner     bool   `json:"learner,omitempty"`
+	// ReadsLineage is always true. A member of release 0.10 refuses a request without this field.
+	ReadsLineage bool `json:"reads_lineage,omitempty"`
 }
 
 // CheckAddress returns nil if the request comes from the process at its member's listed address. fetch dials a
@@ -39,13 +40,10 @@ func (r Readmission) CheckAddress(members []state.Member, fetch func(url string)
 	return failure
 }
 
-// Readmit executes a peer's request to rejoin with a new disk. It runs on a working member, whose Raft status is st.
+// Readmit executes a peer's request to rejoin with a new disk. It runs on a working member.
 // The callback must submit the given membership change and wait for the result. When Readmit returns nil, the
 // cluster's configuration lists the peer with its new disk.
-func Readmit(asked Readmission, st raft.Status, change func(replica.MemberChange) error) error {
-	if st.Config.Config.Lineage != (raft.Lineage{}) && !asked.ReadsLineage {
-		return fmt.Errorf("%w: %s", ErrOldVersion, needsUpgrade(raft.NodeID(asked.Member)))
-	}
+func Readmit(asked Readmission, change func(replica.MemberChange) error) error {
 	for {
 		err := change(replica.MemberChange{
 			Op: replica.ReadmitMember, ID: raft.NodeID(asked.Member), Incarnation: raft.Incarnation(asked.Incarnation), Learner: asked.Learner,
@@ -62,8 +60,4 @@ func Readmit(asked Readmission, st raft.Status, change func(replica.MemberChange
 			return err
 		}
 	}
-}
-
-func needsUpgrade(id raft.NodeID) string {
-	return fmt.Sprintf("the cluster has a lineage ID, which member %v is too old to read; upgrade that member", id)
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/member/replica"
@@ -29,7 +28,6 @@ type refusals struct {
 	list     []refusal
 	majority bool          // a majority currently refuses this member
 	since    time.Duration // when the majority began to refuse this member
-	holding  bool          // the bootstrap of a new cluster is currently suspended (see suspendBootstrap)
 }
 
 type refusal struct {
@@ -87,8 +85,8 @@ func (m *Monitor) noteExclusion(self *Self, peer raft.NodeID, code transport.Ref
 	// A member whose own configuration doesn't list its current disk may be catching up on a new disk that the peer
 	// doesn't know yet. For such a member, RefusedIncarnation doesn't prove that the disk was replaced.
 	replaced := code == transport.RefusedIncarnation && own.Incarnation == st.Incarnation
-	if (removed || replaced) && !self.Serving && st.Lineage() != 0 {
-		report := raft.PeerReport{ID: peer, Excludes: true, ReadsLineage: true}
+	if (removed || replaced) && !self.Serving {
+		report := raft.PeerReport{ID: peer, Excludes: true}
 		m.reports = append(m.reports, replica.PeerReportEvent{Report: report})
 	}
 }
@@ -117,12 +115,12 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 		r.majority, r.since = true, self.Now
 	}
 	replaced, timeout := why.Code == transport.RefusedIncarnation, refusalTimeoutLong
-	if self.Raft.Last == 0 || replaced && self.Raft.Lineage() != 0 {
+	if self.Raft.Last == 0 || replaced {
 		timeout = refusalTimeoutShort
 	}
 	switch {
 	case self.Now-r.since < timeout:
-	case replaced && !m.set.NeverRejoin && (m.sawCommonHistory || self.Raft.Lineage() != 0 || HistoryOf(&self.Raft).newcomer()):
+	case replaced && !m.set.NeverRejoin:
 		r.majority = false
 		// This event makes the replica exit. The next start asks the cluster to readmit this member.
 		a.Events = append(a.Events, replica.OtherDiskEvent{})
@@ -142,27 +140,6 @@ func (c *contact) replacedDiskOf(st *raft.Status) bool {
 	}
 	newer, committed := c.hello.Config > st.Config.At.Index, c.hello.Config <= c.history.Commit.Index
 	return newer && committed && c.history.listsOtherDisk(st)
-}
-
-// suspendBootstrap keeps a member with an empty log from bootstrapping a cluster while any peer may have data. The
-// check at startup ([starter.bootstrap]) is not enough: it misses a peer that starts later, or that was restored and
-// has not served yet.
-//
-// A peer that refuses this member's connection doesn't describe its own log. Such a peer is therefore assumed to have
-// data, unless it has itself dialed this member and reported an empty log.
-func (m *Monitor) suspendBootstrap(self *Self, a *Actions) {
-	r := &m.refusals
-	mayHaveData := func(id raft.NodeID) bool {
-		row, _ := self.Raft.Config.Config.Find(id)
-		return !slices.ContainsFunc(m.foreignPeers, func(c contact) bool {
-			return c.hello.Durable.Index == 0 && (c.hello.From == id || overlap(c.urls(), strings.Split(row.Address, ",")))
-		})
-	}
-	peers := slices.Concat(r.from(transport.RefusedCluster), r.from(transport.RefusedMember), r.from(transport.RefusedRemoved))
-	if hold := self.Raft.Last == 0 && slices.ContainsFunc(peers, mayHaveData); hold != r.holding {
-		r.holding = hold
-		a.Events = append(a.Events, replica.HoldFoundingEvent{Hold: hold})
-	}
 }
 
 // byMajority returns one of the peers' refusals if a majority refuses this member for a reason that only an operator

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -184,7 +185,9 @@ func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 	for elsewhereSince := r.host.Now(); ; {
 		// A peer that was added or moved after this disk was copied is known only once it dials.
 		for _, hello := range r.host.Callers() {
-			r.addOthers(strings.Split(hello.URLs, ","))
+			if hello.Cluster == cmp.Or(r.log.cluster, r.cfg.Cluster) {
+				r.addOthers(strings.Split(hello.URLs, ","))
+			}
 		}
 		var missing error
 		if r.mayRepair() {
@@ -331,7 +334,7 @@ func (r *rejoin) ask(u string) error {
 		return err
 	}
 	err = r.host.Readmit(u, r.note.Readmission)
-	if errors.Is(err, ErrNotListed) || errors.Is(err, ErrElsewhere) || errors.Is(err, ErrOldVersion) {
+	if errors.Is(err, ErrNotListed) || errors.Is(err, ErrElsewhere) {
 		r.note.Asked = before
 		return errors.Join(err, r.saveReadmission(r.note))
 	}

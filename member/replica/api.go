@@ -405,8 +405,6 @@ type (
 	// PeerReportEvent carries a peer's description of its own state, sent in the connection handshake. Raft needs
 	// these reports if Config.Lineages is set.
 	PeerReportEvent struct{ Report raft.PeerReport }
-	// HoldFoundingEvent suspends or resumes the bootstrap of a new cluster (see [raft.Node.HoldFounding]).
-	HoldFoundingEvent struct{ Hold bool }
 	// PeerRefusedEvent reports that Peer refuses connections from this member. If Other is empty, the reason is that
 	// Peer has applied this member's removal from the cluster. Otherwise Peer already accepts a different process
 	// under this member's ID, and Other describes that process.

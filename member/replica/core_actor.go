@@ -90,8 +90,6 @@ func (c *Core) Step(ev Event, out *Output) {
 		ev.Job.Finish(ev.Err, out)
 	case DiskSpaceEvent:
 		out.order(c.snapshots.DiskSpace(ev.Bytes))
-	case HoldFoundingEvent:
-		c.node.HoldFounding(ev.Hold)
 	case OutvotedEvent:
 		c.outvotedBy(ev)
 

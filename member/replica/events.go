@@ -163,7 +163,6 @@ func (PeerClosedEvent) actor() ActorID      { return ToCore }
 func (PeerUnreachableEvent) actor() ActorID { return ToCore }
 func (PeerConnectedEvent) actor() ActorID   { return ToCore }
 func (PeerReportEvent) actor() ActorID      { return ToCore }
-func (HoldFoundingEvent) actor() ActorID    { return ToCore }
 func (PeerRefusedEvent) actor() ActorID     { return ToCore }
 func (OtherDiskEvent) actor() ActorID       { return ToCore }
 func (OutvotedEvent) actor() ActorID        { return ToCore }

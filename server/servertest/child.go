@@ -99,7 +99,7 @@ func runChild(address string) error {
 func (c *child) serve(ctx context.Context) error {
 	cfg := c.Config
 	cfg.Starting = ctx
-	cfg.Seams = settings.Seams{FS: c.disk, DialPeer: c.dialPeer, UnbufferedLog: true}
+	cfg.Seams = settings.Seams{FS: c.disk, DialPeer: c.dialPeer, UnbufferedLog: true, NewPorts: true}
 	for {
 		s, err := server.Start(cfg)
 		if errors.Is(err, context.Canceled) && ctx.Err() != nil {

@@ -17,6 +17,8 @@ type Seams struct {
 	DialPeer func(ctx context.Context, network, address string) (net.Conn, error)
 	// UnbufferedLog writes each log line at once, so that a test can read the log right after an event.
 	UnbufferedLog bool
+	// NewPorts lets a sole founder start without listening for peers, because no peer can know its ports.
+	NewPorts bool
 	// Names replaces DNS.
 	Names NameService
 	// LeaseCheckpoints replaces the interval of Settings.CheckpointInterval.

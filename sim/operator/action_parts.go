@@ -29,10 +29,6 @@ func (m *machine) revertSnapshots() {
 
 // overwrite writes the copy over the directories, as `cp -r` does. Files that the copy lacks stay.
 func (m *machine) overwrite() {
-	if w := m.w; w.limits.Forked && m.copy != nil {
-		own, copied := w.contentOf(m.volume).last, w.contentOf(m.copy).last
-		w.mayMixForks = w.mayMixForks || own == nil || copied == nil || own.lineage == copied.lineage && !own.agrees(copied)
-	}
 	m.revertFiles(func(name string) bool {
 		_, err := m.copy.fs.SizeOf(name)
 		return err == nil

@@ -69,17 +69,14 @@ func (w *world) servingBesideReverted(m *machine) *process {
 func (w *world) mayFollow(m *machine, row raft.Member, head *entry) bool {
 	c := w.contentOf(m.volume)
 	elsewhere := func(p *process) bool { return p.machine != m && p.Config.Member == row.ID }
-	early := c.last != nil && (c.known.config == nil || c.known.config.Lineage.ID == 0)
 	switch {
 	case c.Member != 0 && c.Member != uint64(row.ID), slices.ContainsFunc(w.running(), elsewhere):
 		return false
 	case c.Member == 0 && m.volume.damaged:
 		return false // snapshots without a WAL need an operator, because the WAL's volume may be unmounted
-	case early && c.Incarnation != row.Incarnation:
-		return false // the member waits a minute before it rejoins, and that wait can begin again
 	case len(w.heads) == 1 && !w.wiped:
 		return true
-	case early || c.last == nil || m.volume.damaged:
+	case c.last == nil || m.volume.damaged:
 		return false // the disk may belong to another history
 	}
 	return c.last.lineage == head.lineage && head.includes(c.known)

@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/snapshot"
 )
 
 // checkFork runs before e counts as committed. A lineage has one history, outside the limits.
@@ -16,7 +15,7 @@ func (w *world) checkFork(p *process, e *entry) {
 	if lost == nil {
 		return
 	}
-	if !w.couldForget(e.parent) {
+	if !w.reverted {
 		w.fail(forked, "%v commits %v in place of %v, although no voting disk has lost state", p, e, lost)
 	}
 	if q := w.witnessOf(p, lost, w.divergedAt(p, lost)); q != nil {
@@ -24,13 +23,21 @@ func (w *world) checkFork(p *process, e *entry) {
 	}
 	w.logf("limit: %v commits %v in place of %v", p, e, lost)
 	w.limits.Forked = true
-	w.forkedEarly = w.forkedEarly || e.parent.config.Lineage.ID == 0
 }
 
-// checkFounding runs when a lineage begins. Empty disks must not ignore a peer that has data.
+// checkFounding runs when a lineage begins. Every founder's disk must be named, and empty disks must not ignore a peer that has data.
 func (w *world) checkFounding(p *process, e *entry) {
-	if e.forced || e.restored || len(w.heads) == 0 {
+	if e.forced || e.restored {
 		return
+	}
+	if slices.ContainsFunc(e.config.Members, func(m raft.Member) bool { return m.Incarnation == 0 }) {
+		w.fail(forked, "%v founds a cluster without every founder's disk: %v", p, e.config)
+	}
+	if len(w.heads) == 0 {
+		return
+	}
+	if q := w.expecting(p); q != nil {
+		w.fail(forked, "%v founds a cluster alone, although %v has data and dials it", p, q)
 	}
 	hasData := func(q *process, row raft.Member) bool { // a member on a swapped disk doesn't dial its own listed address
 		return row.ID != p.Config.Member && slices.ContainsFunc(w.acks, func(a *ack) bool { return q.volume.known.includes(a.entry) })
@@ -42,10 +49,28 @@ func (w *world) checkFounding(p *process, e *entry) {
 	w.limits.Refounded = true
 }
 
+// expecting returns a process with data that has dialed the sole founder p, under p's ID, since before p's start.
+func (w *world) expecting(p *process) *process {
+	if len(p.Config.Initial.Members) != 1 || p.began < w.rewired+redialPause+2*tick {
+		return nil
+	}
+	for _, q := range w.running() {
+		row, _ := q.volume.last.before(p.began - redialPause).rowAt(p.machine)
+		still, _ := q.volume.last.rowAt(p.machine)
+		if q != p && q.opened < p.began && row.ID == p.Config.Member && still.ID == row.ID && q.Config.Member != row.ID && q.canDial(p.machine) && !p.moved && p.firstOnDisk {
+			return q
+		}
+	}
+	return nil
+}
+
 // checkNotSpliced runs for each new node. A leader puts a write after exactly one log, so a second
 // node for the same placement is an entry of one history appended to another.
 func (w *world) checkNotSpliced(e *entry) {
 	for _, key := range e.keys {
+		if e.config.Lineage.ID == 0 {
+			w.fail(merged, "entry %v holds %s, but its log has no lineage", e, key)
+		}
 		if w.placed[placement{key, e.EntryID}] {
 			w.fail(merged, "entry %v, which holds %s, was appended to two different logs", e, key)
 		}
@@ -59,7 +84,6 @@ func (w *world) checkNotSpliced(e *entry) {
 func (w *world) checkLoaded(p *process, last *entry) {
 	loaded := p.Replica.Core.Status().Config.Config.Lineage.ID
 	if last == nil || last.config != nil && last.config.Lineage.ID != loaded {
-		w.mixedBlindly = w.mayMixHistories(p.volume)
 		w.fail(merged, "%v starts from a snapshot that doesn't belong to the history of its WAL", p)
 	}
 }
@@ -105,8 +129,6 @@ func (w *world) checkLastCopies() {
 			continue
 		}
 		if !a.truncated {
-			unexcused := func(b *ack) bool { return b.stored && !b.truncated && !b.stray && !stored(b) }
-			w.droppedBlindly = w.forkedEarly && !slices.ContainsFunc(w.acks, unexcused)
 			w.fail(lastCopy, "the last copy of %s, acknowledged at %v, was destroyed", a.key, a.entry)
 		}
 		w.logf("limit: the last copy of %s was truncated", a.key)
@@ -125,19 +147,7 @@ func (w *world) recountCopies() {
 	stored := w.storedWrites(untouched...)
 	for _, a := range w.acks {
 		a.stored, a.truncated = stored(a), false
-		a.stray = a.stored && w.isStray(a.entry)
 	}
-}
-
-// isStray reports whether a snapshot directory holds an entry that no member's log holds, as after a revert of the WAL.
-func (w *world) isStray(e *entry) (found bool) {
-	if slices.ContainsFunc(w.machines, func(m *machine) bool { return w.contentOf(m.volume).last.includes(e) }) {
-		return false
-	}
-	for _, m := range w.machines {
-		w.eachSnapshot(m.volume, dataDir, func(r *snapshot.Reader) { found = found || w.snapshots[r.Digest()].includes(e) })
-	}
-	return found
 }
 
 // checkRead judges a linearizable read by the writes that were acknowledged before it began.
@@ -161,7 +171,7 @@ func (w *world) mayLack(p *process, e *entry) bool {
 		return false
 	case !p.applied.agrees(e): // checkFork and checkFounding have judged the other history
 		return true
-	case w.couldForget(p.applied) && w.witnessOf(p, e, w.now) == nil:
+	case w.reverted && w.witnessOf(p, e, w.now) == nil:
 		w.limits.Forked = true
 		return true
 	}

@@ -32,7 +32,7 @@ func (p *process) openSockets() {
 	if w.sequence.slow {
 		timing.Handshake = func() time.Duration { return w.jitter(handshakeMax) }
 	}
-	config := peering.Config{Vouched: p.vouched, NoRelay: w.sequence.noRelay, URLs: []string{p.address()}}
+	config := peering.Config{Vouched: p.vouched, NoRelay: w.sequence.noRelay}
 	p.home, config.Home = p.OpenHome()
 	p.sockets = wire.New(p, p.Replica.Core.Raft(), config, timing)
 	p.sockets.SetConfig(p.Config.Member, p.Joined)
@@ -96,20 +96,21 @@ func (p *process) Reach(url string) (*host.Host, error) {
 	return nil, err
 }
 
-// callers lists the running members of p's cluster that dial p while p waits.
+// callers lists the running members that dial p while p waits.
 func (p *process) callers() []*process {
-	if p.Started != nil || p.volume.last == nil {
+	if p.Started != nil {
 		return nil
 	}
 	return slices.DeleteFunc(p.w.running(), func(q *process) bool {
 		row, _ := q.volume.last.rowAt(p.machine)
-		return row.ID == 0 || p.moved || !q.canDial(p.machine) || q.Config.Cluster != p.volume.Cluster
+		return row.ID == 0 || row.ID == q.Config.Member || p.moved || !q.canDial(p.machine)
 	})
 }
 
 func (p *process) Callers() (hellos []transport.Hello) {
 	for _, q := range p.callers() {
-		hellos = append(hellos, q.Hello(raft.NodeID(p.volume.Member)))
+		row, _ := q.volume.last.rowAt(p.machine)
+		hellos = append(hellos, q.Hello(row.ID))
 	}
 	return hellos
 }

@@ -54,7 +54,7 @@ func (m *machine) String() string { return fmt.Sprint("n", m.number) }
 func (m *machine) settings() recovery.Settings {
 	set := recovery.Settings{
 		Name: m.name, URLs: []string{m.url}, Listed: map[string][]string{},
-		Existing: m.existing, Force: m.force, LearnersMax: 1,
+		Existing: m.existing, Force: m.force, LearnersMax: 1, MayHavePeers: true,
 	}
 	for _, other := range m.w.pick(m.listed) {
 		set.Listed[other.name] = []string{other.url}

@@ -14,15 +14,17 @@ var named = []struct{ name, text string }{
 	{"old-leader-same-term", "fresh: stop all; copy 1; start 1,2; stop 1,2; revert 1; start 1,3; put; put; start 2; refuses 2; serves 1,3"},
 	// Member 5 is down while member 2 rejoins. Later member 2 has the longest log of a majority.
 	{"wedge", "fresh members=5: stop 5; wipe 2; stop 3; kill 1,4 +0s; start 3,5; complete 2,3,5"},
-	// Member 2 never met member 3's first disk. Member 1 must keep the writes that both lack.
-	{"late-founder", "late: stop 2; start 3; kill 1,3; wipe 3; start 2,3; write; start 1; refuses 1"},
-	// Member 1 stays reachable, and is the only member that may lead.
-	{"late-founder-witnessed", "late: stop 2; start 3; kill 1,3; wipe 3; start 3; start 2 +500ms; start 1; complete 1,2"},
-	// A documented limit: the copies precede the lineage ID and member 3's first start, and both disks were replaced since.
-	{"reverted-before-lineage", "late: start 3; wipe 2; wipe 1; revert 1,2"},
-	// Member 3 still records member 1's disk, which proves the common past.
-	{"reverted-before-lineage-witnessed", "late: start 3; wipe 2; revert 1,2; refuses 1,2"},
-	{"founder-emptied", "grown: wipe 1; refuses 1; complete 2,3; set-aside 1; complete all"},
+	// Member 2 never met member 3's first disk, but the first entry names that disk.
+	{"late-founder", "late: stop 2; start 3; kill 1,3; wipe 3; start 2,3; refuses 2,3; start 1; complete all"},
+	// The copies are as old as a copy can be, and both disks were replaced since.
+	{"reverted-to-first-entries", "late: start 3; wipe 2; wipe 1; revert 1,2; refuses 1,2"},
+	{"first-disks-replaced", "late members=5 seed=1 tiny: unmount 1; unmount 2; wipe 3; revert 1,2,3,5"},
+	// Two machines boot without their volumes while the third is down.
+	{"empty-majority", "fresh: stop all; unmount 2,3; start 2,3; refuses 2,3; start 1; refuses all; remount 2; complete all"},
+	// The first member of a grown cluster lists only itself. Its peers dial it, or are down.
+	{"founder-emptied", "grown: wipe 1; complete all"},
+	{"founder-emptied-alone", "grown: stop 2,3; wipe 1; start 2,3; refuses 1; complete 2,3; set-aside 1; complete all"},
+	{"founder-emptied-without-quorum", "grown: stop 3; wipe 1; refuses 1; stop 2; restart 1; refuses 1; start 2,3; complete all"},
 	{"set-aside-interrupted", "fresh: set-aside-killed 3; complete all"},
 	{"force-flag-left", "fresh: stop all; force 1; restart 1; add 2; add 3; stop all; start 1; start all; restart 1; serves all"},
 	{"force-refused", "fresh: force 1; complete all"},
@@ -42,15 +44,13 @@ var named = []struct{ name, text string }{
 	{"replaced-and-refused", "fresh no-relay: wipe 2; wipe 3; stop 2,3; revert 2,3; block 1>2,1>3; start 2,3; refuses 2,3"},
 	{"replaced-and-dialed", "fresh no-relay: wipe 2; wipe 3; stop 2,3; revert 2,3; block 2>1,3>1; start 2,3; refuses 2,3"},
 	// An empty member hears of one history's commits, then joins a shorter history, which needs its vote.
-	{"reported-before-joining", "late members=5 seed=1: put; put; put; put; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start 1,2,3; stop 1; serves 2,3,5"},
+	{"reported-before-joining", "late members=5 seed=1: put; put; put; put; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start all; stop 1,4; serves 2,3,5"},
 	{"reported-after-first-entry", "late seed=2301969: fuse 3; swap 1,3; wipe 1,2 +202ms; force 3; isolate 1"},
 	{"reporter-wiped", "late members=5: lead 2; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start 1,2,3,4; serves all"},
 	// Member 5 has heard of commits, which the stopped members 1 and 2 still hold after the reporter is wiped.
-	{"reporter-wiped-data-left", "late members=5: stop 1,2,3; start 5; stop 4; wipe 3,4; start 3,4; refuses 3,4,5; restart 5; serves 3,4,5"},
+	{"reporter-wiped-data-left", "late members=5: stop 1,2,3; start 5; stop 4; wipe 3,4; start 3,4; refuses 3,4,5; restart 5; refuses 3,4,5; start 1,2; complete all"},
 	// Member 2 is wiped after it has met member 1, and before the first election.
-	{"wiped-before-first-leader", "late: stop all; wipe 1,2; start 1,2 +300ms; wipe 2; refuses 1,2; restart 1; serves 1,2"},
-	// Member 1 sees the same, but the wiped disk has acknowledged writes together with member 3.
-	{"wiped-after-unseen-leader", "late: stop all; wipe 1,2; start 1,2 +300ms; isolate 1 +0s; start 3; serves 2,3; put; stop 2,3 +0s; wipe 2 +0s; heal +0s; start 2; refuses 1,2; start 3; serves all"},
+	{"wiped-before-first-leader", "late: stop all; wipe 1,2; start 1,2 +300ms; wipe 2; refuses 1,2; start 3; serves all"},
 	// A removed member connects to empty disks, which then bootstrap a cluster with the same terms and indexes.
 	{"outvoted-by-other-history", "late seed=900350: add 4 +0s; swap 3,4; remove 4; stop all; start 4; start 3; start 1; unmount 1,3"},
 	// The disk of a forced member starts under another name, whose settings have the flag too.
@@ -64,7 +64,7 @@ var named = []struct{ name, text string }{
 	// The sole voter still serves when the recovered cluster's second member arrives.
 	{"superseded-during-catch-up", "grown seed=408822860: stop 3; recover 2; start 3 +725ms; stop all; start 1; wipe 3; start 3; wipe 3; isolate 2; start 2; wipe 1 +12ms; add 1 +962ms; wipe 1 +2ms; isolate 2"},
 	// A documented limit: a cluster of two voters doesn't stop a sole voter at the former address of one of them.
-	{"sole-voter-beside-two", "grown: wipe all; add 2; swap 1,3; serves all"},
+	{"sole-voter-beside-two", "grown: wipe all; add 2; stop 1,2; swap 1,3; start 1; start 2,3; serves all"},
 	// Only one member is restored or forced, and the other disks are emptied.
 	{"restored-alone", "fresh: stop all; restore 2; wipe 1,3; start all; refuses all; restore 1,3; serves all"},
 	{"forced-alone", "fresh: stop all; force 2; stop 2; wipe 1,3; start 1,3 +100ms; start 2; serves 2; refuses 1,3"},
@@ -171,8 +171,6 @@ var named = []struct{ name, text string }{
 	// Documented limits: a copy is written over the segments of a fork's other side; a repair fetches the other side's snapshot.
 	{"copy-over-fork", "fresh seed=13: stop all; copy all; start all; write; put; stop all; unmount 2; revert all; start all; stop 2; copy 2; remount 2; overwrite 2"},
 	{"repair-from-fork", "fresh seed=26 tiny: stop all; copy 1; start 1,2; write; write; stop 1,2; revert 1; start 1,3; write; revert-snapshots 2; start 2"},
-	// A documented limit: without stamps, the snapshot of the abandoned history is deleted like any old snapshot.
-	{"stray-snapshot-before-lineage", "late seed=71 tiny: stop all; revert-wal 1,2; start 1,2; start 3"},
 	// Three of five disks are reverted, so the last intact voter completes no quorum either.
 	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; refuses all; stop all; recover 1; set-aside 2,3,4,5; start all; serves all"},
 }

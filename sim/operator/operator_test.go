@@ -37,21 +37,20 @@ func mustPass(t *testing.T, r *Runner, s Sequence) Result {
 func TestNamed(t *testing.T) {
 	t.Parallel()
 	limits := map[string]Limits{
-		"twin": {Refounded: true}, "twin-unattended": {Refounded: true}, "founder-emptied": {Refounded: true}, "removed-stranger": {Refounded: true},
+		"twin": {Refounded: true}, "twin-unattended": {Refounded: true}, "founder-emptied-alone": {Refounded: true}, "removed-stranger": {Refounded: true},
 		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
-		"late-founder": {Forked: true}, "founding-overtaken": {Refounded: true}, "stranger": {Refounded: true},
-		"reverted-before-lineage": {Forked: true, Undetected: true}, "conflict-cannot-dial": {Forked: true}, "reported-before-joining": {Refounded: true}, "reporter-wiped": {Refounded: true},
-		"sole-voter-beside-two": {Refounded: true}, "reporter-wiped-data-left": {Refounded: true},
-		"wiped-before-first-leader": {Refounded: true}, "wiped-after-unseen-leader": {Refounded: true}, "outvoted-by-other-history": {Refounded: true},
-		"reported-after-first-entry": {Refounded: true}, "superseded-at-transfer": {Refounded: true}, "best-disk-rejected-alone": {Refounded: true},
-		"superseded-by-recovery": {Refounded: true}, "snapshots-of-other-lineage": {Refounded: true}, "witness-partly-reverted": {Forked: true},
+		"stranger":             {Refounded: true},
+		"conflict-cannot-dial": {Forked: true}, "reported-before-joining": {Refounded: true}, "reporter-wiped": {Refounded: true},
+		"sole-voter-beside-two":      {Refounded: true},
+		"wiped-before-first-leader":  {Refounded: true},
+		"best-disk-rejected-alone":   {Refounded: true},
+		"snapshots-of-other-lineage": {Refounded: true}, "witness-partly-reverted": {Forked: true},
 		"superseded-during-catch-up": {Refounded: true}, "witness-of-deposed-leader": {Forked: true}, "witness-of-waiting-member": {Forked: true},
 		"copy-over-other-lineage": {Refounded: true}, "superblock-of-other-lineage": {Refounded: true}, "wal-of-other-lineage": {Refounded: true},
 		"sole-voter-beside-recovered-disk": {Refounded: true}, "repair-from-other-lineage": {Refounded: true},
 		"repair-over-other-lineage": {Refounded: true, Forked: true}, "snapshots-before-lineage": {Refounded: true},
 		"repair-over-fork": {Forked: true}, "repair-without-stamp": {Forked: true},
-		"stray-snapshot-before-lineage": {Forked: true, Undetected: true},
-		"copy-over-fork":                {Forked: true, Undetected: true}, "repair-from-fork": {Forked: true, Undetected: true},
+		"copy-over-fork": {Forked: true}, "repair-from-fork": {Forked: true},
 	}
 	var r Runner
 	for _, n := range named {

@@ -22,16 +22,7 @@ type oracle struct {
 	reverted, wiped, bitRot bool // what the operator has done to any disk
 	// suspect disks may refuse to serve: they are older copies, or sole voters that a quorum has superseded.
 	suspect map[raft.Incarnation]bool
-	// forkedEarly: a history forked, within the limits, before it had a lineage ID.
-	forkedEarly bool
-	// mixedBlindly: a member started from a snapshot and a WAL of different histories, within the limits.
-	mixedBlindly bool
-	// droppedBlindly: after a fork before the lineage ID, the only lost writes were those of stray snapshots.
-	droppedBlindly bool
-	// mayMixForks: after a lineage had forked, a copy was written over a disk that may be from the other side, or a member
-	// whose WAL has no stamps has repaired the loss of all its snapshots.
-	mayMixForks bool
-	limits      Limits
+	limits  Limits
 }
 
 // placement is the position at which a leader has put a write.
@@ -48,8 +39,6 @@ type ack struct {
 	stored bool
 	// truncated: since then, a holder that did not know the entry to be committed has dropped it.
 	truncated bool
-	// stray: after that change, a snapshot directory held the write, but no member's log did.
-	stray bool
 }
 
 // shownState is the state that a linearizable read has returned.
@@ -74,9 +63,6 @@ func (w *world) observeStart(p *process) (opened func()) {
 	} else {
 		v.sawForce = false
 	}
-	before := w.contentOf(v).last
-	blind := v.damaged && before == nil && w.limits.Forked && w.lacksStamps(v)
-	disk := w.contentOf(v).Incarnation
 	w.spreadHorizon()
 	return func() {
 		if v.damaged {
@@ -85,7 +71,6 @@ func (w *world) observeStart(p *process) (opened func()) {
 		v.unread, v.interrupted, v.damaged = true, false, false
 		c := w.contentOf(v)
 		w.logf("%v runs as member %x of cluster %x on disk %x; its log ends at %v, committed up to %v", p, c.Member, c.Cluster, uint64(c.Incarnation), c.last, c.known)
-		w.mayMixForks = w.mayMixForks || blind && c.Incarnation == disk // a rejoin replaces the disk ID
 		w.checkLoaded(p, c.last)
 		p.applied = c.last.upTo(raft.Index(p.Replica.Apply.State().AppliedIndex()))
 		if checkForce != nil {

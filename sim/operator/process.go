@@ -21,7 +21,10 @@ type process struct {
 	host    *host.Host
 	ended   bool
 	tripped bool // power has failed during a disk operation
+	began   time.Duration
 	opened  time.Duration
+	// firstOnDisk: the disk had no WAL when the process began.
+	firstOnDisk bool
 
 	queue   []replica.Event
 	out     replica.Output
@@ -53,7 +56,7 @@ func (p *process) later(d time.Duration, f func()) {
 
 func (m *machine) start() {
 	w := m.w
-	p := &process{machine: m}
+	p := &process{machine: m, began: w.now, firstOnDisk: w.contentOf(m.volume).Incarnation == 0}
 	p.host = host.New(p)
 	p.host.Latency += w.jitter(2 * time.Millisecond)
 	if w.trace != nil {

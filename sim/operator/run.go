@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
 )
 
@@ -60,10 +61,6 @@ func (w *world) finish(panicked any) Result {
 		f = failure(crashed, "panic: %v", panicked)
 		w.logf("%s", debug.Stack())
 	}
-	if f != nil && w.undetectable(f) {
-		w.logf("limit: %s", f.Text)
-		f, w.limits.Undetected = nil, true
-	}
 	for _, m := range w.machines {
 		if m.process != nil {
 			m.process.host.Kill()
@@ -84,9 +81,12 @@ func (w *world) build() {
 		founders = only(1)
 	}
 	for _, m := range w.pick(founders) {
-		m.listed, m.enabled = founders, s.start != late || m.number < s.members
+		m.listed, m.enabled = founders, true
 	}
 	w.supervise()
+	if s.start == late {
+		w.killLastFounder()
+	}
 	w.awaitVotes(all)
 	for _, m := range w.pick(firstN(s.members) &^ founders) {
 		m.add()
@@ -97,6 +97,18 @@ func (w *world) build() {
 	w.settle()
 	w.backup = w.machines[0].volume.known
 	w.play(step{verb: "copy", targets: all, pause: settle})
+}
+
+// killLastFounder kills the last founder as soon as a leader is elected, so that the first entry names a disk without entries.
+// If that founder has won the election, it first replicates its entries.
+func (w *world) killLastFounder() {
+	last := only(w.sequence.members)
+	leads := func(p *process) bool { return p.Replica.Core.Status().Role == raft.Leader }
+	w.runUntil(patience, func() bool { return slices.ContainsFunc(w.running(), leads) })
+	if leads(w.pick(last)[0].process) {
+		w.awaitVotes(all)
+	}
+	w.play(step{verb: "kill", targets: last})
 }
 
 func (w *world) closingSteps() (steps []step) {

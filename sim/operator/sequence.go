@@ -28,7 +28,7 @@ type Sequence struct {
 const (
 	fresh = "fresh" // all members founded the cluster together
 	grown = "grown" // member 1 lists only itself, and the others were added
-	late  = "late"  // the last founder has not started yet
+	late  = "late"  // the last founder has voted, and was killed before the first entry reached it
 )
 
 var starts = []string{fresh, grown, late}

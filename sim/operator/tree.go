@@ -2,7 +2,6 @@ package operator
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -64,18 +63,6 @@ func (e *entry) before(at time.Duration) *entry {
 		e = e.parent
 	}
 	return e
-}
-
-// records reports whether the configuration after e binds a member to a disk.
-func (e *entry) records(disk raft.Incarnation) bool {
-	bound := func(m raft.Member) bool { return m.Incarnation == disk }
-	return e != nil && e.config != nil && disk != 0 && slices.ContainsFunc(e.config.Members, bound)
-}
-
-// sharesDisk reports whether the configurations after two entries record a common disk.
-func (e *entry) sharesDisk(other *entry) bool {
-	shared := func(m raft.Member) bool { return other.records(m.Incarnation) }
-	return e != nil && e.config != nil && slices.ContainsFunc(e.config.Members, shared)
 }
 
 // committedChild returns a committed successor in the same lineage, or nil.

@@ -36,10 +36,9 @@ type operatorSummary struct {
 	Seconds   float64 `json:"seconds"`
 	// Limits counts the sequences that met each documented limit.
 	Limits struct {
-		Refounded  int `json:"refounded"`
-		Forked     int `json:"forked"`
-		Truncated  int `json:"truncated"`
-		Undetected int `json:"undetected"`
+		Refounded int `json:"refounded"`
+		Forked    int `json:"forked"`
+		Truncated int `json:"truncated"`
 	} `json:"limits"`
 	Failures []operatorFailure `json:"failures"`
 }
@@ -63,9 +62,6 @@ func (s *operatorSummary) add(o operatorOutcome) {
 	}
 	if o.Limits.Truncated {
 		s.Limits.Truncated++
-	}
-	if o.Limits.Undetected {
-		s.Limits.Undetected++
 	}
 	if f := o.Failure; f != nil {
 		s.Failures = append(s.Failures, operatorFailure{o.sequence.String(), f.Class.String(), f.Check, f.Text, f.Class.ExitCode()})
@@ -136,8 +132,8 @@ func (k *operatorCampaign) play(runner *operator.Runner, s operator.Sequence) op
 
 func (k *operatorCampaign) report(c *cobra.Command, sum *operatorSummary) error {
 	if k.flags.output == "text" {
-		fmt.Fprintf(c.OutOrStdout(), "%d passed, %d failed, %d acknowledged writes, %.1fs\nsequences that met a documented limit: %d refounded, %d forked, %d truncated, %d undetected\n",
-			sum.Sequences-len(sum.Failures), len(sum.Failures), sum.Writes, sum.Seconds, sum.Limits.Refounded, sum.Limits.Forked, sum.Limits.Truncated, sum.Limits.Undetected)
+		fmt.Fprintf(c.OutOrStdout(), "%d passed, %d failed, %d acknowledged writes, %.1fs\nsequences that met a documented limit: %d refounded, %d forked, %d truncated\n",
+			sum.Sequences-len(sum.Failures), len(sum.Failures), sum.Writes, sum.Seconds, sum.Limits.Refounded, sum.Limits.Forked, sum.Limits.Truncated)
 	} else if err := json.NewEncoder(c.OutOrStdout()).Encode(sum); err != nil {
 		return err
 	}

@@ -40,7 +40,8 @@ func (t *Table) tryOtherURL(p *peer) {
 	}
 }
 
-// updateHome makes a confirmed process's own URLs the home of its data directory. An earlier URL stays while it is
+// updateHome makes the URLs at which a confirmed process was dialed the home of its data directory. An advertised URL
+// proves nothing, because the process may advertise a machine on which a copy will run. An earlier URL stays while it is
 // listed, so that members can return there together.
 func (t *Table) updateHome() {
 	if t.state != Confirmed || len(t.listed) == 0 {
@@ -51,6 +52,9 @@ func (t *Table) updateHome() {
 		if t.home.Includes(u) && !t.home.Reserved {
 			urls = append(urls, u)
 		}
+	}
+	if len(urls) == 0 {
+		urls = transport.DigestURLs("") // a home without URLs would include every URL
 	}
 	slices.Sort(urls)
 	t.home = transport.Home{URLs: slices.Compact(urls)}

@@ -24,8 +24,7 @@ type Config struct {
 	// Vouched starts this process as Confirmed, because the operator has asserted that it is the
 	// only process running as its member.
 	Vouched bool
-	// URLs are this process's advertised peer URLs. Home is the last result of Table.Home on this data directory.
-	URLs []string
+	// Home is the last result of Table.Home on this data directory.
 	Home transport.Home
 	// Mark, if not nil, returns Raft's high-water mark of a member's durable state.
 	Mark func(raft.NodeID) raft.PeerMark
@@ -46,7 +45,7 @@ type Table struct {
 	config  Config
 	self    raft.NodeID
 	listed  []transport.URLDigest // this member's URLs in the address book
-	own     []transport.URLDigest // the URLs that this process advertises, or was dialed at
+	own     []transport.URLDigest // the URLs at which this process was dialed
 	home    transport.Home
 	voters  []raft.NodeID
 	state   State
@@ -116,7 +115,7 @@ func (c *Conn) atAddress() bool { return c.Dialed && c.direct() }
 
 // New returns a Table with an empty address book.
 func New(config Config) *Table {
-	t := &Table{config: config, home: config.Home, own: transport.DigestURLs(config.URLs...)}
+	t := &Table{config: config, home: config.Home}
 	if config.Vouched {
 		t.state = Confirmed
 	}

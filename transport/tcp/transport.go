@@ -49,7 +49,7 @@ func New(config Config) (*Transport, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &Transport{config: config, ctx: ctx, cancel: cancel, links: map[raft.NodeID]*link{}, companionIdle: companionIdleMax}
 	t.inbounds, t.relaying, t.calling = newInbounds(config.HandshakesMax), make(slots, tunnelsMax), make(slots, tunnelsMax)
-	t.table = peering.New(peering.Config{NoRelay: config.NoRelay, Vouched: config.Vouched, Mark: config.Mark, URLs: config.Advertise, Home: config.Home})
+	t.table = peering.New(peering.Config{NoRelay: config.NoRelay, Vouched: config.Vouched, Mark: config.Mark, Home: config.Home})
 	t.decided = make(chan struct{})
 	return t, nil
 }

@@ -118,7 +118,7 @@ func (d *doctor) checkMember(r *memberStatus) {
 			continue
 		}
 		level := levelWarning
-		if n.Code == reason.SetAsideData || n.Code == reason.NoLineage {
+		if n.Code == reason.SetAsideData {
 			level = levelNotice
 		}
 		d.addCoded(level, name, n.Condition, n.Next)
@@ -180,7 +180,7 @@ func (d *doctor) initialPeers() map[string]string {
 
 // waitsBeforeListening reports whether the member gives a reason to wait that a network fault can't cause.
 func (r *memberStatus) waitsBeforeListening() bool {
-	network := []reason.Code{reason.NoLeader, reason.AwaitingLeader, reason.PeersUnreachable}
+	network := []reason.Code{reason.NoLeader, reason.AwaitingFounders, reason.AwaitingLeader, reason.PeersUnreachable}
 	return !answered(*r) && r.Reason != "" && !slices.Contains(network, r.Reason)
 }
 

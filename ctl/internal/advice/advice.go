@@ -55,8 +55,9 @@ var ByCode = map[reason.Code]string{
 	reason.AwaitingLeader: "start the other members; if they are running, check that they can reach this member's peer URLs",
 	reason.PeersUnreachable: "start the other members; if they are running, check that this member can reach their peer URLs" +
 		"\nif no member is at its listed peer URL any more: move one back, or see holdfast recover --help",
-	reason.PeersWaiting: startOrRecover,
-	reason.PeerTLS:      "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
+	reason.AwaitingFounders: reason.StartFounders,
+	reason.PeersWaiting:     startOrRecover,
+	reason.PeerTLS:          "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
 	reason.OtherCluster: "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + SetAside + "\n" + finishRestore +
 		"\n" + MayHaveLastCopy +
 		"\nif a peer reports that it was first started alone: keep this member's data, and follow the advice for that peer",
@@ -96,7 +97,6 @@ var ByCode = map[reason.Code]string{
 	reason.PeerOtherLineage:    "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
 	reason.PeerHistoryConflict: "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
 	reason.ForceFlagIgnored:    "remove --force-new-cluster from the member's flags, variables and configuration file",
-	reason.NoLineage:           "start all members",
 	reason.SetAsideData:        "on its machine, holdfast set-aside list DIR shows the data; holdfast set-aside delete DIR deletes it once you know that the cluster lacks nothing",
 	reason.NoSecondCopy:        "the next snapshot restores the copy, after a write. If the warning stays or returns, enlarge the volume, or delete keys and compact",
 	reason.BootstrappedAlone: "to keep this member's data: holdfast member add for each other member, which must start with an empty data directory" +

@@ -41,6 +41,8 @@ const (
 	Joining Code = "joining"
 	// NoLeader: the member has no leader, and no more specific cause is known.
 	NoLeader Code = "no-leader"
+	// AwaitingFounders: the member belongs to a new cluster, and some member of that cluster isn't connected.
+	AwaitingFounders Code = "awaiting-founders"
 	// AwaitingLeader: a new member has not heard from the leader yet.
 	AwaitingLeader Code = "awaiting-leader"
 	// PeersUnreachable: the member has no leader and reaches no peer.
@@ -85,8 +87,6 @@ const (
 	PeerHistoryConflict Code = "peer-history-conflict"
 	// ForceFlagIgnored: --force-new-cluster was already set at the previous start.
 	ForceFlagIgnored Code = "force-flag-ignored"
-	// NoLineage: the cluster has not committed a lineage ID yet.
-	NoLineage Code = "no-lineage"
 	// SetAsideData: the member's directories hold old data that only a command deletes.
 	SetAsideData Code = "set-aside-data"
 	// CertificateExpires: a certificate or CA in use expires soon.
@@ -106,11 +106,11 @@ const (
 var (
 	problems = []Code{
 		Repairing, Rejoining, StateDiverged, NoRoomToRejoin, OtherLineage, HistoryConflict, Superseded, SwappedDisk,
-		Starting, CatchingUp, Joining, NoLeader, AwaitingLeader, PeersUnreachable, PeersWaiting, PeerTLS, OtherCluster,
+		Starting, CatchingUp, Joining, NoLeader, AwaitingFounders, AwaitingLeader, PeersUnreachable, PeersWaiting, PeerTLS, OtherCluster,
 		Refused, DiskStalled, DiskFull, MemoryFull, DataDirRemoved, AlarmNoSpace, AlarmCorrupt, AlarmConflict,
 	}
 	warnings = []Code{
-		PeerOtherLineage, PeerHistoryConflict, ForceFlagIgnored, NoLineage, SetAsideData,
+		PeerOtherLineage, PeerHistoryConflict, ForceFlagIgnored, SetAsideData,
 		CertificateExpires, CertificateExpired, CertificateUnusable, TLSReloadFailed, BootstrappedAlone, NoSecondCopy,
 	}
 )

@@ -167,13 +167,13 @@ func (d *driver) snapshotFailed(index raft.Index, missingBytes int64, err error)
 	}
 }
 
-// raftConditions returns the health report's entry for what this member still needs from its peers: a leader, the
-// entries to catch up, or an ID for the cluster's history (lineage). It returns nil if nothing is missing.
+// raftConditions returns the health report's entry for what this member still needs from its peers: a leader, or the
+// entries to catch up. It returns nil if nothing is missing.
 func (m *Member) raftConditions(st *observation) []reason.Condition {
 	switch st.conditions.First(condition.NoLeader | condition.Joining | condition.CatchingUp) {
 	case condition.NoLeader:
 		links := m.Links()
-		waits, peers := describeWait(st.Raft, links)
+		waits, peers := m.describeWait(st.Raft, links)
 		if unconfirmed := m.unconfirmed(); unconfirmed != "" {
 			return newCondition(reason.Refused, "%s (%s)", unconfirmed, strings.Join(peers, "; "))
 		}
@@ -182,9 +182,6 @@ func (m *Member) raftConditions(st *observation) []reason.Condition {
 		return newCondition(reason.Joining, "catching up before voting: entry %d of %d", st.Applied, st.Raft.Commit)
 	case condition.CatchingUp:
 		return newCondition(reason.CatchingUp, "catching up: entry %d of %d", st.Applied, st.Raft.Commit)
-	}
-	if st.Lineage == 0 && st.Raft.Votes() {
-		return newCondition(reason.NoLineage, "the cluster has no lineage ID yet, so a forked history can go undetected")
 	}
 	return nil
 }
@@ -231,7 +228,7 @@ func (m *Member) unconfirmed() string {
 
 // describeWait describes what a member that is not serving yet is waiting for, and the state of its connection
 // with each peer.
-func describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []string) {
+func (m *Member) describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []string) {
 	connected, refusing := 0, 0
 	for _, l := range links {
 		how := l.LastError
@@ -248,27 +245,59 @@ func describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []
 		}
 		peers = append(peers, fmt.Sprintf("%v: %s", l.ID, how))
 	}
-	switch {
+	switch missing := missingFounders(st, links); {
 	case st.Leader != 0:
 		return "waiting for the log that the leader sends", peers
 	case len(st.Config.Config.Members) == 0:
 		return "waiting for the leader of the cluster that this member joins", peers
 	case refusing > 0:
 		return "waiting for a leader, but other members refuse this one", peers
+	case len(missing) > 0:
+		return "waiting for " + m.nameFounders(missing) + ": a new cluster needs every member of --initial-cluster", peers
 	case connected == 0:
 		return "waiting for the other members: none can be reached", peers
 	}
 	return "waiting for a leader: a majority of the members is needed", peers
 }
 
+// missingFounders returns the members of a new cluster that aren't connected. It returns nil if the log has an entry.
+func missingFounders(st raft.Status, links []tcp.PeerStats) (missing []raft.Member) {
+	for _, l := range links {
+		if founder, listed := st.Config.Config.Find(l.ID); listed && st.Last == 0 && !l.Connected {
+			missing = append(missing, founder)
+		}
+	}
+	return missing
+}
+
+// nameFounders formats members as --initial-cluster lists them.
+func (m *Member) nameFounders(founders []raft.Member) string {
+	var names []string
+	for _, founder := range founders {
+		text := founder.Address
+		for name, urls := range m.set.PeerURLs {
+			if strings.Join(urls, ",") == founder.Address {
+				text = name + "=" + founder.Address
+			}
+		}
+		names = append(names, text)
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
 // leaderlessCode returns the reason code that best explains why this member has no leader. It classifies the
 // connection with each peer, and picks the most specific cause found.
 func leaderlessCode(st raft.Status, links []tcp.PeerStats) reason.Code {
 	found := map[reason.Code]bool{reason.AwaitingLeader: len(st.Config.Config.Members) == 0}
+	found[reason.AwaitingFounders] = len(missingFounders(st, links)) > 0
 	for _, l := range links {
 		found[linkCode(l)] = true
 	}
-	for _, code := range []reason.Code{reason.PeerTLS, reason.OtherCluster, reason.PeersWaiting, reason.AwaitingLeader, reason.Refused, reason.NoLeader, reason.PeersUnreachable} {
+	for _, code := range []reason.Code{
+		reason.PeerTLS, reason.OtherCluster, reason.PeersWaiting, reason.AwaitingLeader, reason.Refused,
+		reason.AwaitingFounders, reason.NoLeader, reason.PeersUnreachable,
+	} {
 		if found[code] {
 			return code
 		}

@@ -25,7 +25,7 @@ func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 			return
 		case <-time.After(startLogInterval):
 		}
-		waits, peers := describeWait(m.Status().Raft, m.Links())
+		waits, peers := m.describeWait(m.Status().Raft, m.Links())
 		if m.monitor.serving.Load() { // the member has caught up
 			waits = "waiting for the leader to promote this member"
 		}

@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -65,7 +64,7 @@ func (h host) Listen(w recovery.Waiting) (stop func(), err error) {
 	requests := portmux.NewHandoff()
 	serving.Go(func() { _ = server.Serve(requests) }) // returns after Close, and closes requests
 	for _, l := range listeners {
-		serving.Go(func() { h.callers.Accept(l, cmp.Or(w.Response.Cluster, h.f.Settings.Cluster), requests.Give) })
+		serving.Go(func() { h.callers.Accept(l, requests.Give) })
 	}
 	return func() {
 		for _, l := range listeners {

@@ -31,6 +31,9 @@ type Finder struct {
 func (f Finder) Prepare(fs disk.FS) (recovery.Settings, error) {
 	set := f.Settings
 	empty, err := recovery.Prepare(fs, set.DataDir, set.WALDir)
+	if err == nil && !empty {
+		empty, err = f.dropUnfounded(fs)
+	}
 	switch {
 	case err != nil:
 	case empty:
@@ -44,7 +47,21 @@ func (f Finder) Prepare(fs disk.FS) (recovery.Settings, error) {
 		ClientURLs: settings.URLStrings(set.AdvertiseClient),
 		Existing:   set.Existing, Force: set.ForceNewCluster, NeverRejoin: set.Rejoin == settings.RejoinNever,
 		FailoverID: set.ForceFailoverID, LearnersMax: set.MaxLearners, RejoinPauses: set.Seams.RejoinPauses,
+		MayHavePeers: set.InitialAdvertisePeerURLs != settings.DefaultPeerURLs && !set.Seams.NewPorts,
 	}, err
+}
+
+// dropUnfounded lets a new --initial-cluster take effect until the member has received its first entry.
+func (f Finder) dropUnfounded(fs disk.FS) (dropped bool, err error) {
+	set := f.Settings
+	if set.InitialCluster == "" || set.Existing || set.CheckFounding(sameLiterally) != nil {
+		return false, nil
+	}
+	dropped, err = recovery.DropUnfounded(fs, set.DataDir, set.WALDir, set.Cluster)
+	if dropped {
+		f.Log.Info("the bootstrap settings have changed before the cluster was founded; using the new settings")
+	}
+	return dropped, err
 }
 
 func (f Finder) prepareNew(fs disk.FS) error {

@@ -41,19 +41,16 @@ type Callers struct {
 type caller struct {
 	url    string
 	hello  transport.Hello
-	ours   bool      // the Hello had this member's cluster ID
 	failed time.Time // when the last direct request failed; zero if requests should dial
 	conns  chan net.Conn
 }
 
-// Hellos returns the last Hello for each peer URL that a member of this cluster has advertised.
+// Hellos returns the last Hello for each peer URL that a caller has advertised.
 func (c *Callers) Hellos() (hellos []transport.Hello) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, caller := range c.callers {
-		if caller.ours {
-			hellos = append(hellos, caller.hello)
-		}
+		hellos = append(hellos, caller.hello)
 	}
 	return hellos
 }
@@ -67,7 +64,7 @@ func (c *Callers) find(url string) *caller {
 
 // Accept routes a listener's connections until the listener is closed. A connection that no request is waiting for is
 // passed to rest, which can read it from the first byte.
-func (c *Callers) Accept(l net.Listener, cluster uint64, rest func(net.Conn)) {
+func (c *Callers) Accept(l net.Listener, rest func(net.Conn)) {
 	var sorting sync.WaitGroup
 	var open portmux.Conns
 	defer sorting.Wait()
@@ -85,7 +82,7 @@ func (c *Callers) Accept(l net.Listener, cluster uint64, rest func(net.Conn)) {
 		sorting.Go(func() {
 			hello, unread := peekHello(conn)
 			open.Remove(conn)
-			if hello == nil || !c.offer(conn, hello, hello.Cluster == cluster) {
+			if hello == nil || !c.offer(conn, hello) {
 				rest(unread)
 			}
 		})
@@ -115,7 +112,7 @@ func peekHello(conn net.Conn) (*transport.Hello, net.Conn) {
 
 // offer records the URLs in a Hello, and reports whether a waiting request took the connection. A connection matches a
 // URL only if both use TLS or neither does.
-func (c *Callers) offer(conn net.Conn, hello *transport.Hello, ours bool) bool {
+func (c *Callers) offer(conn net.Conn, hello *transport.Hello) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_, secure := conn.(*tls.Conn)
@@ -128,7 +125,7 @@ func (c *Callers) offer(conn net.Conn, hello *transport.Hello, ours bool) bool {
 			found = &caller{url: u, conns: make(chan net.Conn)}
 			c.callers = append(c.callers[max(0, len(c.callers)-raft.MembersMax+1):], found)
 		}
-		found.ours, found.hello = ours, *hello
+		found.hello = *hello
 		found.hello.URLs = u
 		if !hello.Duplex || hello.Snapshot || hello.EndOnly {
 			continue

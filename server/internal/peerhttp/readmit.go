@@ -30,7 +30,6 @@ var readmitStatus = []struct {
 }{
 	{http.StatusGone, recovery.ErrNotListed},
 	{http.StatusConflict, recovery.ErrElsewhere},
-	{http.StatusNotImplemented, recovery.ErrOldVersion},
 	{http.StatusServiceUnavailable, recovery.ErrNoQuorum},
 }
 
@@ -49,7 +48,7 @@ func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	err := asked.CheckAddress(h.member.Members(), func(url string) (recovery.Readmission, error) { return h.peers.Waiting(ctx, url) })
 	if err == nil {
-		err = recovery.Readmit(asked, h.member.Status().Raft, func(change replica.MemberChange) error {
+		err = recovery.Readmit(asked, func(change replica.MemberChange) error {
 			_, err := h.member.ChangeMember(ctx, change)
 			return err
 		})

@@ -77,7 +77,7 @@ func (t *task) serveReadmit(asked recovery.Readmission) error {
 	if err := asked.CheckAddress(r.Replica.Apply.State().Members(), t.Waiting); err != nil {
 		return err
 	}
-	return recovery.Readmit(asked, r.Replica.Core.Status(), func(c replica.MemberChange) error {
+	return recovery.Readmit(asked, func(c replica.MemberChange) error {
 		return t.submit(replica.Request{Kind: replica.ChangeMember, Body: replica.AppendMemberChange(nil, c)}, deadline-t.Now()).Err
 	})
 }

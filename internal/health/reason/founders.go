@@ -1,0 +1,6 @@
+package reason
+
+// StartFounders is the next step for [AwaitingFounders].
+const StartFounders = "start the missing members; if they are running, check that this member can reach their peer URLs. " +
+	"If this member had data, stop it and mount its volume. " +
+	"To found a new cluster without the missing members, restart the others with a shorter --initial-cluster"

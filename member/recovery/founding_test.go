@@ -1,0 +1,146 @@
+package recovery
+
+import (
+	"errors"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// founderConfig returns the configuration of member 1 in a new cluster of n members. The cluster ID depends on n.
+func founderConfig(fs disk.FS, n raft.NodeID) replica.Config {
+	cfg := repairConfig(fs, 1)
+	cfg.Cluster, cfg.Initial = 0xc0+uint64(n), raft.Configuration{}
+	for id := raft.NodeID(1); id <= n; id++ {
+		cfg.Initial.Members = append(cfg.Initial.Members, raft.Member{ID: id, Voter: true, Address: "http://n" + id.String()})
+	}
+	return cfg
+}
+
+// dialedHost is dialed by one peer from a given time on. A start that still waits after a minute is canceled.
+type dialedHost struct {
+	*repairHost
+	now, from time.Duration
+	caller    transport.Hello
+}
+
+func (h *dialedHost) Now() time.Duration { return h.now }
+
+func (h *dialedHost) Sleep(d time.Duration) error {
+	if h.now += d; h.now > time.Minute {
+		return errStillWaiting
+	}
+	return nil
+}
+
+func (h *dialedHost) Callers() []transport.Hello {
+	if h.now < h.from {
+		return nil
+	}
+	return []transport.Hello{h.caller}
+}
+
+func TestSoleFounderListensForItsCluster(t *testing.T) {
+	withData := raft.EntryID{Index: 9}
+	for name, c := range map[string]struct {
+		from   time.Duration
+		caller transport.Hello
+		founds bool
+	}{
+		"a peer at the end of its pause": {time.Second, transport.Hello{Cluster: 0xc1, To: 1, Durable: withData}, false},
+		"a peer of a restored cluster":   {0, transport.Hello{Cluster: 0xff, To: 1, Durable: withData}, false},
+		"a peer that seeks another ID":   {0, transport.Hello{Cluster: 0xff, To: 7, Durable: withData}, true},
+		"a founder with a longer list":   {0, transport.Hello{Cluster: 0xc2, To: 1}, true},
+		"no peer":                        {time.Hour, transport.Hello{}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fs, set := disk.NewMem(), Settings{URLs: []string{"http://n1"}, MayHavePeers: true}
+			c.caller.URLs = "http://n2"
+			host := &dialedHost{repairHost: newRepairHost(t, nil), from: c.from, caller: c.caller}
+			_, err := Start(host, set, founderConfig(fs, 1))
+			if c.founds {
+				if err != nil || host.now > time.Second {
+					t.Fatalf("after %v: %v", host.now, err)
+				}
+				return
+			}
+			if !errors.Is(err, errStillWaiting) {
+				t.Fatalf("the start returned %v, want it to wait for a quorum", err)
+			}
+			alone := &dialedHost{repairHost: host.repairHost, from: time.Hour}
+			if _, err := Start(alone, set, founderConfig(fs, 1)); !errors.Is(err, errStillWaiting) {
+				t.Fatalf("a restart without the peer returned %v", err)
+			}
+		})
+	}
+}
+
+// startFounder starts and stops member 1 as the server does, and returns the cluster ID of its WAL.
+func startFounder(t *testing.T, cfg replica.Config) (uint64, error) {
+	t.Helper()
+	logDir := cfg.LogDir
+	if logDir == "" {
+		logDir = cfg.Dir
+	}
+	if _, err := Prepare(cfg.FS, cfg.Dir, logDir); err != nil {
+		return 0, err
+	}
+	if _, err := DropUnfounded(cfg.FS, cfg.Dir, logDir, cfg.Cluster); err != nil {
+		return 0, err
+	}
+	started, err := Start(newRepairHost(t, nil), Settings{URLs: []string{"http://n1"}}, cfg)
+	if err != nil {
+		return 0, err
+	}
+	return started.Config.Cluster, started.Replica.Close()
+}
+
+func TestShorterListSurvivesEveryCrash(t *testing.T) {
+	for _, logDir := range []string{"", "/wal"} {
+		start := func(fs disk.FS, founders raft.NodeID) (uint64, error) {
+			cfg := founderConfig(fs, founders)
+			cfg.LogDir = logDir
+			return startFounder(t, cfg)
+		}
+		waiting := disk.NewMem()
+		if _, err := start(waiting, 3); err != nil {
+			t.Fatal(err)
+		}
+		for k, done := 1, false; !done; k++ {
+			fs := waiting.Clone()
+			fs.SetInjector(disk.StopAt(k))
+			_, err := start(fs, 2)
+			done = err == nil
+			fs = fs.Crash(rand.New(rand.NewPCG(1, uint64(k))), disk.CrashOptions{})
+			if cluster, err := start(fs, 2); err != nil || cluster != 0xc2 {
+				t.Fatalf("WAL directory %q, crash at operation %d: cluster %x, %v", logDir, k, cluster, err)
+			}
+		}
+	}
+}
+
+func TestDiskWithAnEntryIgnoresAnotherList(t *testing.T) {
+	intact := committed(foundedLog(7))
+	uncommitted := storedMember{log: boundLog(7, raft.Lineage{})[:1], hard: raft.HardState{Term: 1}}
+	for name, own := range map[string]storedMember{"committed entries": intact, "one uncommitted entry": uncommitted} {
+		if dropped, err := DropUnfounded(own.store(t, 1), "/data", "/data", 0xc2); dropped || err != nil {
+			t.Errorf("%s: dropped %t, %v", name, dropped, err)
+		}
+	}
+}
+
+// The first entry may name this disk, so the disk must outlive a restart.
+func TestWaitingFounderKeepsItsDisk(t *testing.T) {
+	fs := disk.NewMem()
+	if _, err := startFounder(t, founderConfig(fs, 3)); err != nil {
+		t.Fatal(err)
+	}
+	if dropped, err := DropUnfounded(fs, "/data", "/data", 0xc3); dropped || err != nil {
+		t.Errorf("dropped %t, %v", dropped, err)
+	}
+}

@@ -1,0 +1,144 @@
+package raft
+
+import (
+	"errors"
+	"testing"
+)
+
+// founder returns member 1 of three, on an empty disk.
+func founder(t *testing.T) *Node {
+	t.Helper()
+	return witness(t, func(cfg *Config, d *DiskState) {
+		cfg.Lineages, *d = true, DiskState{Snapshot: SnapshotMeta{Config: ConfigAt{Config: conf("1v", "2v", "3v")}}}
+	})
+}
+
+// persistAll completes the member's writes, and returns their entries.
+func persistAll(n *Node) (entries []Entry) {
+	for {
+		write := n.Output(Credit{Persist: true}).Persist
+		if write == nil {
+			return entries
+		}
+		entries = append(entries, write.Entries...)
+		n.Persisted(write.Write)
+	}
+}
+
+// grant delivers the grants of the given peers, whose disks are 100 plus their IDs.
+func grant(n *Node, kind MessageType, term Term, from ...NodeID) {
+	persistAll(n)
+	for _, id := range from {
+		n.Receive(Message{Type: kind, From: id, To: 1, Incarnation: Incarnation(100 + id), Term: term})
+	}
+}
+
+func wantRole(t *testing.T, n *Node, want Role, after string) {
+	t.Helper()
+	if n.Role() != want {
+		t.Fatalf("after %s: %v, want %v", after, n.Role(), want)
+	}
+}
+
+func TestFoundingNeedsEveryVoter(t *testing.T) {
+	n := founder(t)
+	n.Campaign()
+	grant(n, RequestPreVoteReply, 1, 2)
+	wantRole(t, n, PreCandidate, "a majority of pre-votes")
+	grant(n, RequestPreVoteReply, 1, 3)
+	grant(n, RequestVoteReply, 1, 2)
+	wantRole(t, n, Candidate, "a majority of votes")
+	grant(n, RequestVoteReply, 1, 3)
+	wantRole(t, n, Leader, "all votes")
+}
+
+func TestLateVotesFoundOnlyTogether(t *testing.T) {
+	n := founder(t)
+	n.Campaign()
+	grant(n, RequestPreVoteReply, 1, 2, 3)
+	persistAll(n)
+	n.Campaign() // the election has timed out
+	grant(n, RequestVoteReply, 1, 2)
+	wantRole(t, n, PreCandidate, "a late majority")
+	grant(n, RequestVoteReply, 1, 3)
+	wantRole(t, n, Leader, "all late votes")
+}
+
+func TestOneRefusalEndsAFounding(t *testing.T) {
+	n := founder(t)
+	n.Campaign()
+	grant(n, RequestPreVoteReply, 1, 2, 3)
+	grant(n, RequestVoteReply, 1, 2)
+	n.Receive(Message{Type: RequestVoteReply, From: 3, To: 1, Incarnation: 103, Term: 1, Reject: true})
+	wantRole(t, n, Follower, "a refusal")
+}
+
+// Member 2 is wiped before the election, so the entry must name its second disk.
+func TestFirstEntryNamesLineageAndDisks(t *testing.T) {
+	n := founder(t)
+	n.Receive(Message{Type: Announce, From: 2, To: 1, Incarnation: 902})
+	n.Campaign()
+	grant(n, RequestPreVoteReply, 1, 2, 3)
+	grant(n, RequestVoteReply, 1, 2, 3)
+	entries := persistAll(n)
+	if len(entries) != 2 || entries[0].Type != EntryConfig || entries[1].Type != EntryNoop || len(entries[1].Data) != 0 {
+		t.Fatalf("the first entries are %+v, want a configuration and a no-op without a stamp", entries)
+	}
+	config := mustDecode(entries[0]).Config
+	if config.Lineage.ID == 0 || config.Lineage.Index != 1 {
+		t.Errorf("lineage %+v", config.Lineage)
+	}
+	for _, m := range config.Members {
+		if m.Incarnation != Incarnation(100+m.ID) {
+			t.Errorf("member %v is recorded with disk %v", m.ID, m.Incarnation)
+		}
+	}
+	wantCommandsAfterLineage(t, n)
+}
+
+// wantCommandsAfterLineage lets member 2 acknowledge the leader's log, and checks that commands wait for the lineage.
+func wantCommandsAfterLineage(t *testing.T, n *Node) {
+	t.Helper()
+	for ticks := 0; n.Status().Lineage() == 0; ticks++ {
+		if _, err := n.Propose([][]byte{{1}}); !errors.Is(err, ErrNotReady) || n.ProposalRoom() != 0 {
+			t.Fatalf("a command before the lineage is committed: %v, with room for %d bytes", err, n.ProposalRoom())
+		}
+		if ticks > n.cfg.HeartbeatTicks {
+			t.Fatal("no lineage after a heartbeat")
+		}
+		persistAll(n)
+		n.Receive(Message{Type: AppendEntriesReply, From: 2, To: 1, Incarnation: 102, Term: n.term, Match: n.log.last()})
+		n.Tick()
+	}
+	if _, err := n.Propose([][]byte{{1}}); err != nil {
+		t.Fatalf("a command after the lineage is committed: %v", err)
+	}
+}
+
+// Member 3 has never started.
+func TestMajorityGivesOldDataALineage(t *testing.T) {
+	for name, commit := range map[string]Index{"committed configuration": 8, "pending configuration": 1} {
+		t.Run(name, func(t *testing.T) {
+			n := witness(t, func(cfg *Config, d *DiskState) {
+				cfg.Lineages, d.Stamps, d.HardState.Commit = true, nil, commit
+				d.Configs[0].Config.Lineage, d.Configs[0].Config.Members[2].Incarnation = Lineage{}, 0
+			})
+			n.Campaign()
+			grant(n, RequestPreVoteReply, 3, 2)
+			grant(n, RequestVoteReply, 3, 2)
+			wantRole(t, n, Leader, "a majority of votes")
+			wantCommandsAfterLineage(t, n)
+		})
+	}
+}
+
+// The peers have been wiped since they reported a commit.
+func TestFounderForgetsLostCommit(t *testing.T) {
+	n := founder(t)
+	n.Report(PeerReport{ID: 2, Commit: EntryID{2, 20}})
+	n.Campaign()
+	wantRole(t, n, Follower, "a report of a commit")
+	n.Report(PeerReport{ID: 2})
+	n.Campaign()
+	wantRole(t, n, PreCandidate, "a report of an empty disk")
+}
