@@ -12,3 +12,5 @@ func ChildAttributes(syscall.Signal) *syscall.SysProcAttr {
 
 // adoptOrphans leaves orphaned descendants to init, which reaps them.
 func adoptOrphans() {}
+
+func withLimitMark(_ uint64, start func()) { start() }

@@ -4,6 +4,7 @@ package platform
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -40,13 +41,13 @@ var underLock = sync.OnceValue(func() bool {
 // of earlier runs, so each process of the run is signaled separately.
 type enclosedRun struct {
 	command int
-	mark    string       // an entry of the command's environment, which identifies orphans on Linux
+	mark    string       // a number in the command's environment, which identifies orphans on Linux
 	known   map[int]bool // the processes of the last listing, whose parents may have exited since
 }
 
 // runEnclosed is RunGroup for a command that stays in this process's group.
 func runEnclosed(ctx context.Context, cmd *exec.Cmd, grace time.Duration, guard *guard) error {
-	mark := markDescendants(cmd)
+	mark := fmt.Sprint(markDescendants(cmd))
 	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
 	cmd.SysProcAttr.Setpgid = false
 	witness := startSentinel(syscall.Getpgrp(), awaitStopSignal)

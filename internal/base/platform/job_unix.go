@@ -5,6 +5,7 @@ package platform
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -68,11 +69,13 @@ func StartJob(cmd *exec.Cmd) (*Job, error) {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	j.lent = startedAlone(j.terminal) || needsTerminalAtOnce(cmd) && terminalIsSpare(j.terminal)
 	adoptOrphans()
-	j.guard = startGuard(markDescendants(cmd))
+	mark := markDescendants(cmd)
+	withLimitMark(math.MaxUint64, func() { j.guard = startGuard(fmt.Sprint(mark)) }) // an outer job's guard must spare this guard
 	j.strays = newStrays()
 	// A child inherits ignored signals, but not handlers.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP, syscall.SIGPIPE)
-	err := j.start(cmd, j.guard)
+	var err error
+	withLimitMark(mark, func() { err = j.start(cmd, j.guard) })
 	signal.Ignore(syscall.SIGTTIN)
 	if err != nil {
 		j.Close()

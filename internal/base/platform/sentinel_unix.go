@@ -22,7 +22,7 @@ const (
 while read holdfast_guards; do group=$holdfast_guards; [ "$group" ] || exit; done
 [ "$group" = 0 ] || kill -s KILL -- "-$group"
 for round in 1 2 3 4 5 6 7 8 9 10; do
-	[ "$1" ] && files=$(grep -lsF "$1" /proc/[0-9]*/environ; :) && [ "$files" ] || exit
+	[ "$1" ] && files=$(grep -lsF "$1" /proc/[0-9]*/environ /proc/[0-9]*/limits; :) && [ "$files" ] || exit
 	for file in $files; do id=${file#/proc/}; kill -s KILL -- "-${id%/*}" "${id%/*}"; done
 done`
 )
@@ -76,11 +76,11 @@ type guard sentinel
 // startGuard takes "" or a mark. On Linux, the guard also kills the processes with that mark, and the groups that they lead.
 func startGuard(mark string) *guard { return (*guard)(startSentinel(0, killAbandoned, mark)) }
 
-// markDescendants adds a unique entry to a command's environment, and returns the entry. This mark identifies the command's
-// descendants after their parents have exited.
-func markDescendants(cmd *exec.Cmd) string {
-	mark := fmt.Sprintf("_HOLDFAST_RUN_%x=1", rand.Uint64())
-	cmd.Env = append(cmd.Environ(), mark)
+// markDescendants adds a unique number of 19 digits to a command's environment, and returns the number. This mark identifies
+// the command's descendants after their parents have exited.
+func markDescendants(cmd *exec.Cmd) uint64 {
+	mark := 1<<62 + rand.Uint64N(1<<62)
+	cmd.Env = append(cmd.Environ(), fmt.Sprintf("_HOLDFAST_RUN_%d=1", mark))
 	return mark
 }
 
