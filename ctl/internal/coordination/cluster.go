@@ -143,7 +143,7 @@ func (c *cluster) diagnose(ctx context.Context) {
 	c.diagnosing.Lock()
 	defer c.diagnosing.Unlock()
 	for pause := time.Duration(0); c.started.Load() && ctxtime.Sleep(ctx, pause); {
-		switch err := conn.Unreachable(ctx, c.clientConfigs()...); {
+		switch err := c.flags.Unreachable(ctx, c.clientConfigs()...); {
 		case err == nil: // the cluster is slow or has no quorum
 			c.outage.Store(nil)
 			pause = pollEvery

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 )
 
 // EndpointCheck runs alongside requests. etcd's client retries every error, so when a request is slow, the check
@@ -26,6 +27,7 @@ type EndpointCheck struct {
 	looked  chan struct{} // closed when nothing more will be found out
 	// answered is set once a lasting session has worked. A later fault is an outage, which must not cancel that session.
 	answered atomic.Bool
+	pin      *clusterpin.Pin // nil unless the clients are Reloading
 
 	mu     sync.Mutex
 	faults []error // of each endpoint; nil: it can be used, or nothing is known
@@ -61,6 +63,9 @@ func diagnosesOf(hasty bool, clients ...clientv3.Config) (diagnoses []*Diagnosis
 func (f *Flags) startCheck(ctx context.Context, diagnoses []*Diagnosis, reloading bool) *EndpointCheck {
 	c := &EndpointCheck{hurry: make(chan struct{}), looked: make(chan struct{}), faults: make([]error, len(diagnoses))}
 	c.Context, c.cancel = context.WithCancelCause(ctx)
+	if reloading {
+		c.pin = f.Pin
+	}
 	go func() {
 		defer close(c.looked)
 		select {
@@ -89,7 +94,7 @@ func (c *EndpointCheck) look(i int, d *Diagnosis, within time.Duration) {
 		ctx, cancel = context.WithTimeoutCause(ctx, within, errNoConnection)
 	}
 	defer cancel()
-	fault := d.Try(ctx)
+	fault := d.tryPinned(ctx, c.pin)
 	if errors.Is(fault, errNoConnection) {
 		fault = d.NoAnswer()
 	}

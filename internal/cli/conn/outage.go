@@ -64,7 +64,7 @@ func (f *Flags) OpenLasting(ctx context.Context, config clientv3.Config, outages
 	lasting.DialOptions = append(slices.Clip(lasting.DialOptions), afterUnaryResponse(noteResponse), afterStreamResponse(noteResponse))
 	s, err := f.openChecked(lasting, check)
 	if err == nil {
-		go redial.Watch(s.Context, s.ActiveConnection(), func(ctx context.Context) error { return Unreachable(ctx, config) }, outages)
+		go redial.Watch(s.Context, s.ActiveConnection(), func(ctx context.Context) error { return f.Unreachable(ctx, config) }, outages)
 	}
 	return s, err
 }
@@ -121,7 +121,7 @@ func ForEndpoint(config clientv3.Config, endpoint string) clientv3.Config {
 }
 
 // Unreachable returns the fault of each endpoint of the clients, or nil if any endpoint is usable.
-func Unreachable(ctx context.Context, clients ...clientv3.Config) error {
+func (f *Flags) Unreachable(ctx context.Context, clients ...clientv3.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, unreachableAfter)
 	defer cancel()
 	diagnoses := diagnosesOf(true, clients...)
@@ -130,7 +130,7 @@ func Unreachable(ctx context.Context, clients ...clientv3.Config) error {
 	for i, d := range diagnoses {
 		d.Secure = Latest(d.Secure)
 		work.Go(func() {
-			if faults[i] = d.Try(ctx); faults[i] == nil {
+			if faults[i] = d.tryPinned(ctx, f.Pin); faults[i] == nil {
 				cancel()
 			} else if ctx.Err() != nil {
 				faults[i] = d.NoAnswer()
@@ -142,4 +142,15 @@ func Unreachable(ctx context.Context, clients ...clientv3.Config) error {
 		return nil
 	}
 	return errors.Join(faults...)
+}
+
+// tryPinned is Try for a client that doesn't use the endpoints of another cluster.
+func (d *Diagnosis) tryPinned(ctx context.Context, pin *clusterpin.Pin) error {
+	if err := d.Try(ctx); err != nil {
+		return err
+	}
+	if err := pin.Check(ctx, d.Endpoint); err != nil && ctx.Err() == nil {
+		return fmt.Errorf("not using %s: %w", d.Endpoint, err)
+	}
+	return nil
 }

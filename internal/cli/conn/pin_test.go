@@ -1,6 +1,7 @@
 package conn
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -37,5 +38,15 @@ func TestLastingSessionStaysWithItsCluster(t *testing.T) {
 	}
 	if got, err := other.Client().Get(t.Context(), "k"); err != nil || got.Count != 0 {
 		t.Errorf("the other cluster has %v, %v", got, err)
+	}
+
+	own.Kill(0)
+	check := f.CheckReloading(t.Context(), config)
+	defer check.Stop()
+	poll.Until(t, "the end of the check", func() bool { return check.Context.Err() != nil })
+	for _, err := range []error{check.Explain(check.Context.Err()), f.Unreachable(t.Context(), config)} {
+		if err == nil || errors.Is(err, ErrNoMajority) || !strings.Contains(err.Error(), "belongs to cluster") {
+			t.Errorf("with only the stranger left, the diagnosis is %v", err)
+		}
 	}
 }

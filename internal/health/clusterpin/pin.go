@@ -7,7 +7,7 @@
 //   - The first ID is the ID that most of the responding endpoints report. In a tie, the earlier endpoint wins.
 //   - An endpoint with another ID is a stranger, and is not used.
 //   - A restore or a recovery changes the ID. The pin follows once a majority of all endpoints reports the new ID,
-//     and no endpoint reports the old ID. A sole endpoint is such a majority, and so is never asked.
+//     and no endpoint reports the old ID. A sole endpoint is such a majority, so no connection waits for its answer.
 //   - An endpoint that can't be asked is used, unless it is a stranger that has fallen silent.
 //
 // The lineage is not compared, because a forced failover changes the lineage, and must not need a restart of each client.
@@ -35,6 +35,8 @@ const (
 	answerLife = 100 * time.Millisecond
 	// pendingPause separates the questions to a member that is starting, for which all of its clients may be waiting.
 	pendingPause = 250 * time.Millisecond
+	// observeDelay spares a sole endpoint the question of a command that ends soon, and limits a proxy's questions.
+	observeDelay = time.Second
 	// refusalPause spares an endpoint that has only ever rejected the question, because members log each rejection.
 	refusalPause = time.Minute
 )
@@ -51,6 +53,9 @@ type Pin struct {
 	Former string
 
 	deciding sync.Mutex // held during a survey
+
+	observing sync.Mutex // held during a question to a sole endpoint
+	observed  string     // that endpoint's last ID
 
 	mu      sync.Mutex
 	cluster string             // "" before the first answer
@@ -122,14 +127,10 @@ func (p *Pin) judge(ctx context.Context, address string, patience time.Duration)
 		return err
 	}
 	if all := p.Endpoints(); len(all) == 1 && Address(all[0]) == address {
+		go p.observe(context.WithoutCancel(ctx), address)
 		return nil
 	}
-	asking, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	id, err := p.ask(asking, address)
-	for errors.Is(err, errPending) && ctxtime.Sleep(asking, pendingPause) {
-		id, err = p.ask(asking, address)
-	}
+	id, err := p.await(ctx, address, patience)
 	if errors.Is(err, errPending) {
 		return err
 	}
@@ -138,10 +139,38 @@ func (p *Pin) judge(ctx context.Context, address string, patience time.Duration)
 	}
 	p.decide(ctx, id)
 	if own := p.current(); own != id {
-		return cmp.Or(ctx.Err(), fmt.Errorf("the endpoint belongs to cluster %s, not to %s: correct the endpoints; "+
-			"after a restore or recovery, stop the old members, and a restart of this process adopts the new ID", id, own))
+		return cmp.Or(ctx.Err(), fmt.Errorf("the endpoint belongs to cluster %s, not to %s. "+
+			"After a restore or recovery, stop the old members and restart this process; otherwise correct the endpoints", id, own))
 	}
 	return nil
+}
+
+// observe reports a change of a sole endpoint's ID. The connections stay open, because one of them has found the new ID.
+func (p *Pin) observe(ctx context.Context, address string) {
+	if !p.observing.TryLock() {
+		return
+	}
+	defer p.observing.Unlock()
+	time.Sleep(observeDelay)
+	id, err := p.await(ctx, address, handshakePatience)
+	if err != nil {
+		return
+	}
+	if p.observed != "" && p.observed != id {
+		p.Report(fmt.Sprintf("following cluster %s, which the only endpoint %s reports instead of cluster %s", id, address, p.observed))
+	}
+	p.observed = id
+}
+
+// await repeats ask while the endpoint is starting.
+func (p *Pin) await(ctx context.Context, address string, patience time.Duration) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	id, err := p.ask(ctx, address)
+	for errors.Is(err, errPending) && ctxtime.Sleep(ctx, pendingPause) {
+		id, err = p.ask(ctx, address)
+	}
+	return id, err
 }
 
 func (p *Pin) verify(ctx context.Context, address string) error {

@@ -108,7 +108,6 @@ func TestRule(t *testing.T) {
 		"former ID is reported":    {former: "A", states: "ABB", want: "+xx"},
 		"former ID is gone":        {former: "A", states: "--B", want: "+++"},
 		"endpoints can't be asked": {states: "A?~", want: "+++"},
-		"sole endpoint":            {states: "A B", want: "+"},
 		"unverified sole endpoint": {states: "!", want: "x"},
 		"unverified don't count":   {states: "A!!", want: "+xx"},
 	} {
@@ -135,6 +134,25 @@ func TestRule(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSoleEndpointIsFollowedAndLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{state: "A"}
+		p := w.pin()
+		for _, state := range strings.Fields("A ~ A - B B") {
+			w.set(state)
+			began := time.Now()
+			if err := p.Check(t.Context(), "0"); err != nil || time.Since(began) > 0 {
+				t.Errorf("in the state %s: %v after %v", state, err, time.Since(began))
+			}
+			time.Sleep(2 * handshakePatience)
+		}
+		synctest.Wait()
+		if len(w.log) != 1 || !strings.Contains(w.log[0], "following cluster B") {
+			t.Errorf("the log is %q, want one line for the change", w.log)
+		}
+	})
 }
 
 func TestQuestionsAreRare(t *testing.T) {

@@ -22,14 +22,18 @@ import (
 
 const dialTimeout = 5 * time.Second
 
-// dialMembers creates the client whose connection carries all requests to members. The client never retries, because
-// only the proxy's clients know whether a write is safe to repeat.
-func dialMembers(c *Config, secure func() *tls.Config, monitor *steering.Monitor) (*clientv3.Client, error) {
-	calls := memberCalls{monitor}
+func newPin(c *Config, secure func() *tls.Config) *clusterpin.Pin {
 	pin := &clusterpin.Pin{Verify: c.VerifyEndpoint, Report: func(message string) { c.Log.Warn(message) }}
 	pin.Ask = func(ctx context.Context, address string) (string, error) {
 		return clusterpin.Ask(ctx, address, memberTLS(c.Endpoints[0], secure))
 	}
+	return pin
+}
+
+// dialMembers creates the client whose connection carries all requests to members. The client never retries, because
+// only the proxy's clients know whether a write is safe to repeat.
+func dialMembers(c *Config, secure func() *tls.Config, monitor *steering.Monitor, pin *clusterpin.Pin) (*clientv3.Client, error) {
+	calls := memberCalls{monitor}
 	config := clientv3.Config{
 		Endpoints: c.Endpoints, DialTimeout: dialTimeout, TLS: secure(), Logger: zap.NewNop(),
 		MaxCallSendMsgSize: c.SendBytesMax, MaxCallRecvMsgSize: c.RecvBytesMax,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 	"github.com/holdfast-db/holdfast/server"
@@ -320,7 +322,8 @@ func TestCheckWaitsForItsConnection(t *testing.T) {
 	t.Parallel()
 	first, second := startStubMember(t), startStubMember(t)
 	config := &Config{Endpoints: []string{first.endpoint}, Log: slog.New(slog.DiscardHandler)}
-	client := must(dialMembers(config, func() *tls.Config { return nil }, steering.NewMonitor(config.Log)))(t)
+	plaintext := func() *tls.Config { return nil }
+	client := must(dialMembers(config, plaintext, steering.NewMonitor(config.Log), newPin(config, plaintext)))(t)
 	defer client.Close()
 	ctx := testContext(t)
 	conn := client.ActiveConnection()
@@ -376,5 +379,11 @@ func TestOtherClusterGetsNoCalls(t *testing.T) {
 	}
 	if kvs := must(own.Client().Get(testContext(t), "k"))(t).Kvs; len(kvs) != 1 || kvs[0].Version != 6 {
 		t.Errorf("after six puts, the cluster has %v", kvs)
+	}
+	own.Kill(0)
+	response := must(http.Get("http://" + clusterpin.Address(client.Endpoints()[0]) + "/metrics"))(t)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusBadGateway {
+		t.Errorf("with only the stranger left, /metrics has the status %s", response.Status)
 	}
 }

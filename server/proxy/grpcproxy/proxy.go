@@ -105,7 +105,8 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 
 // open connects to the members, creates the servers and starts serving.
 func (p *Proxy) open(secure bool) (err error) {
-	if p.client, err = dialMembers(&p.config, p.membersTLS, p.monitor); err != nil {
+	pin := newPin(&p.config, p.membersTLS)
+	if p.client, err = dialMembers(&p.config, p.membersTLS, p.monitor, pin); err != nil {
 		return err
 	}
 	p.work.Go(func() { logOutages(p.ctx, p.config.Log, p.client.ActiveConnection()) })
@@ -115,7 +116,7 @@ func (p *Proxy) open(secure bool) (err error) {
 	if p.self, err = p.dialSelf(); err != nil {
 		return err
 	}
-	w := newWeb(p.client, p.self, p.metrics, p.membersTLS)
+	w := newWeb(p.client, p.self, pin, p.metrics, p.membersTLS)
 	p.web = &http.Server{Handler: p.config.origins().Filter(w.handler(p.config.EnablePprof)), ReadHeaderTimeout: handshakeTimeout}
 	if err := p.openMetrics(w, secure); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/health/clusterpin"
 	"github.com/holdfast-db/holdfast/server/internal/profiling"
 )
 
@@ -23,16 +24,17 @@ import (
 type web struct {
 	members *clientv3.Client
 	self    *clientv3.Client // connected to this proxy
+	pin     *clusterpin.Pin
 	metrics *metrics
 	http    *http.Client // for a member's /metrics
 	secure  bool         // use https for members without a scheme
 }
 
-func newWeb(members, self *clientv3.Client, m *metrics, config func() *tls.Config) *web {
+func newWeb(members, self *clientv3.Client, pin *clusterpin.Pin, m *metrics, config func() *tls.Config) *web {
 	transport := &http.Transport{DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: config()}).DialContext(ctx, network, address)
 	}}
-	return &web{members, self, m, &http.Client{Timeout: 5 * time.Second, Transport: transport}, config() != nil}
+	return &web{members, self, pin, m, &http.Client{Timeout: 5 * time.Second, Transport: transport}, config() != nil}
 }
 
 func (w *web) handler(profile bool) http.Handler {
@@ -106,6 +108,9 @@ func (w *web) proxyHealth(ctx context.Context) string {
 func (w *web) serveMembersMetrics(rw http.ResponseWriter, r *http.Request) {
 	endpoints := w.members.Endpoints()
 	for _, i := range rand.Perm(len(endpoints)) {
+		if w.pin.Check(r.Context(), endpoints[i]) != nil {
+			continue
+		}
 		resp, err := w.ask(r.Context(), w.url(endpoints[i])+"/metrics")
 		if err != nil {
 			continue
