@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -27,27 +28,25 @@ func nameOf(kv *mvccpb.KeyValue) (name string, candidate bool) {
 	return name, key == queueKey(name, clientv3.LeaseID(kv.Lease)) && !isLockValue(kv.Value)
 }
 
-// campaign joins an election when its queue has no key of a lock. A lock's fencing token is the revision of its turn,
-// and a leader's token the revision at which the leader joined, so a leader that had queued behind a lock would get the
-// lower token. Another kind of token would not be comparable with those of the Election service and the client libraries.
+// campaign joins an election, and notes whether a lock was in the queue at that revision.
 func (h *holder) campaign(ctx context.Context) (*place, error) {
+	queue, err := h.cluster.readElection(ctx, h.name, 0) // observers must not see a candidate that will be refused
+	if err != nil {
+		return nil, err
+	}
+	for _, kv := range queue {
+		if kv.Lease == 0 {
+			return nil, unleasedError(kv)
+		}
+	}
 	for {
-		at, err := h.lastLock(ctx, 0) // observers must not see a candidate that will be refused
-		if err != nil {
-			return nil, err
-		}
-		if at.ahead != nil {
-			if err := h.waitBehind(ctx, at); err != nil {
-				return nil, err
-			}
-			continue
-		}
 		p, err := enqueue(ctx, h.cluster, h.name, h.value, h.lease.id)
 		if err != nil {
 			return nil, err
 		}
-		at, err = h.lastLock(ctx, p.created)
-		if at.ahead == nil && !errors.Is(err, rpctypes.ErrCompacted) {
+		queue, err := h.cluster.readElection(ctx, h.name, p.created)
+		if !errors.Is(err, rpctypes.ErrCompacted) {
+			p.behindLock = slices.ContainsFunc(queue, func(kv *mvccpb.KeyValue) bool { return isLockValue(kv.Value) })
 			return p, err
 		}
 		if err := p.leave(ctx); err != nil {
@@ -56,16 +55,52 @@ func (h *holder) campaign(ctx context.Context) (*place, error) {
 	}
 }
 
-// lastLock returns the position behind the last key of a lock, if there is one. A candidate without a value looks like
-// a lock to others, and so queues as a lock does, and gets a lock's token.
-func (h *holder) lastLock(ctx context.Context, revision int64) (at position, err error) {
-	queue, err := h.cluster.readElection(ctx, h.name, revision)
-	for _, kv := range queue {
-		if isLockValue(kv.Value) && !isLockValue([]byte(h.value)) {
-			at = position{first: queue[0], ahead: kv}
+// leaderToken returns the fencing token of a candidate that was first at the revision turn: the mod revision of its key.
+// Normally that is the create revision, which is also the token of the Election service and the client libraries.
+//
+// A lock's token is the revision of its turn, and can exceed the create revisions of the waiters. A leader that has queued
+// behind a lock therefore rewrites its key, and then the waiters' keys, until the mod revisions rise along the queue.
+// The leader may die meanwhile, so every leader with a rewritten key completes that work.
+func (h *holder) leaderToken(ctx context.Context, turn int64) (int64, error) {
+	var floor int64
+	if h.place.behindLock {
+		floor = turn
+	}
+	for {
+		queue, err := send(ctx, h.cluster, getQueue(h.name, 0))
+		if err != nil {
+			return 0, err
+		}
+		if len(queue.Kvs) == 0 || queue.Kvs[0].CreateRevision != h.place.created {
+			return 0, errKeyGone
+		}
+		own, low := queue.Kvs[0], firstOutOfOrder(queue.Kvs, floor)
+		if low == nil || !h.place.behindLock && own.Version == 1 {
+			return own.ModRevision, nil
+		}
+		if _, err := send(ctx, h.cluster, rewrite(low)); err != nil {
+			return 0, err
 		}
 	}
-	return at, err
+}
+
+// firstOutOfOrder returns the first key whose mod revision doesn't exceed floor and those of the preceding keys, or nil.
+func firstOutOfOrder(queue []*mvccpb.KeyValue, floor int64) *mvccpb.KeyValue {
+	for _, kv := range queue {
+		if kv.ModRevision <= floor {
+			return kv
+		}
+		floor = kv.ModRevision
+	}
+	return nil
+}
+
+// rewrite returns a request that raises the mod revision of a key, unless the key has changed.
+func rewrite(kv *mvccpb.KeyValue) request[*clientv3.TxnResponse] {
+	return func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
+		return client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(string(kv.Key)), "=", kv.ModRevision)).
+			Then(clientv3.OpPut(string(kv.Key), "", clientv3.WithIgnoreValue(), clientv3.WithIgnoreLease())).Commit()
+	}
 }
 
 // readElection returns the queue of an election at a revision. It fails if a nested or an enclosing name has candidates,
@@ -103,10 +138,14 @@ func sharedQueueError(name, other string) error {
 		keyspace.Text(other), keyspace.Text(name)))
 }
 
+func unleasedError(kv *mvccpb.KeyValue) error {
+	return cli.ExitWith(cli.ExitData, errors.New("the election is blocked by "+keyspace.Text(string(kv.Key))+unleasedAdvice))
+}
+
 // checkLeader fails if the oldest key below an election's name is no key of that election.
 func checkLeader(name string, first *mvccpb.KeyValue) error {
 	if first.Lease == 0 {
-		return cli.ExitWith(cli.ExitData, errors.New("the election is blocked by "+keyspace.Text(string(first.Key))+unleasedAdvice))
+		return unleasedError(first)
 	}
 	if other, _ := nameOf(first); other != name {
 		return sharedQueueError(name, other)

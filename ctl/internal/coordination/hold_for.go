@@ -2,10 +2,13 @@ package coordination
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -50,4 +53,17 @@ func (h *holder) release() error {
 		return hold.revoke(h.cluster)
 	}
 	return nil
+}
+
+// withOneHolder returns a queue without the renewed key of a holder that also has the key of a hold.
+func withOneHolder(queue []*mvccpb.KeyValue) []*mvccpb.KeyValue {
+	if len(queue) < 2 || queue[0].CreateRevision != queue[1].CreateRevision {
+		return queue
+	}
+	for i, kv := range queue[:2] {
+		if owner := keyspace.LockOwnerOf(kv.Value); owner != nil && owner.HeldUntil.IsZero() {
+			return slices.Delete(queue, i, i+1)
+		}
+	}
+	return queue
 }

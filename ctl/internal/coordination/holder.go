@@ -152,8 +152,10 @@ func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCau
 	if h.token, err = h.awaitTurn(limited); err != nil {
 		return err
 	}
-	if h.election && !isLockValue([]byte(h.value)) {
-		h.token = p.created // as in the Election service
+	if h.election && !isLockValue([]byte(h.value)) { // a candidate without a value looks like a lock to others
+		if h.token, err = h.leaderToken(limited, h.token); err != nil {
+			return err
+		}
 	}
 	for h.lease.last.Load().until(startBefore) <= 0 {
 		select {

@@ -3,6 +3,8 @@ package coordination
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -87,6 +89,16 @@ func TestCommandsNeverOverlap(t *testing.T) {
 			old.prints("armed")
 			old.prints("(?s)left.*left")
 			old.signal(s)
+			f.run("lock l --ttl 60", enter).entersAlone()
+		})
+	}
+	for name, job := range map[string]string{"step": "%s; :", "orphan": "(setsid %s &); cat", "nested lock": `"$` + programVariable + `" lock inner -- sh -c "(%s &); cat"; :`} {
+		t.Run("killed holder, and no environment: "+name, func(t *testing.T) {
+			f := start(t, 1)
+			must(0, os.WriteFile(filepath.Join(f.dir, "step"), []byte("echo left; exec cat <&8"), 0o600))
+			old := f.run("lock l --ttl 6", enter+"exec 8<&0; "+fmt.Sprintf(job, "env -i timeout 1h sh step"))
+			old.prints("left")
+			old.signal(syscall.SIGKILL)
 			f.run("lock l --ttl 60", enter).entersAlone()
 		})
 	}
@@ -193,22 +205,54 @@ func TestLockIsSharedWithTheRecipeAndTheService(t *testing.T) {
 	f.run("lock l --no-wait", enter).exits(exitBusy)
 }
 
-func TestTokenRisesAcrossLocksAndElections(t *testing.T) {
+// Each holder exits after the next contender has joined, so the last candidates never see a lock in the queue.
+func TestLocksAndElectionsKeepOrderAndRisingTokens(t *testing.T) {
+	const lock, elect, waiters = "lock n", "elect n v", 3
 	f := start(t, 1)
-	first := f.run("lock n", enter+"read line")
-	_, last := first.entersAlone()
 	var queue []*process
-	for _, command := range []string{"lock n", "elect n v"} {
-		queue = append(queue, f.run(command, enter))
-		queue[len(queue)-1].prints("waiting behind")
-	}
-	first.send("\n")
-	for _, p := range queue {
-		_, token := p.entersAlone()
-		if token <= last {
-			t.Errorf("%q: token %d follows token %d", p.Args[1:3], token, last)
+	var key string
+	var last int64
+	next := func() {
+		var token int64
+		if key, token = queue[0].entersAlone(); token <= last {
+			t.Errorf("%q: token %d follows token %d", queue[0].Args[1:3], token, last)
 		}
 		last = token
+	}
+	for i, command := range []string{lock, lock, elect, lock, elect, elect, elect, elect, elect, elect, elect, elect, elect, elect, elect, elect} {
+		queue = append(queue, f.run(command, enter+"read line"))
+		poll.Until(t, "the contender's key", func() bool {
+			return must(f.Client().Get(t.Context(), "n/", clientv3.WithPrefix())).Count == int64(len(queue))
+		})
+		if i >= waiters {
+			next()
+			queue[0].send("\n")
+			queue[0].exits(0)
+			queue = queue[1:]
+		}
+	}
+	next()
+	if created := must(f.Client().Get(t.Context(), key)).Kvs[0].CreateRevision; last != created {
+		t.Errorf("long after the last lock, the token is %d; want the create revision %d, as in the libraries", last, created)
+	}
+}
+
+// The test stands for a leader that dies after it has rewritten only the first waiter's key.
+func TestLeaderCompletesTheRewriting(t *testing.T) {
+	f := start(t, 1)
+	c, ctx := f.Client(), t.Context()
+	var queue []*process
+	for _, progress := range []string{"started", "waiting behind", "waiting behind"} {
+		p := f.run("elect n v", enter+"echo started; read line")
+		p.prints(progress)
+		queue = append(queue, p)
+	}
+	must(rewrite(must(getQueue("n", 0)(ctx, c)).Kvs[1])(ctx, c))
+	queue[0].send("\n")
+	_, earlier := queue[1].entersAlone()
+	queue[1].send("\n")
+	if _, later := queue[2].entersAlone(); later <= earlier {
+		t.Errorf("token %d follows token %d", later, earlier)
 	}
 }
 
@@ -226,9 +270,11 @@ func TestNestedElectionsAreRefused(t *testing.T) {
 	f.run("lock jobs/a", "").prints("jobs/a/")
 	f.run("elect jobs --leader", "").exits(cli.ExitData)
 	must(f.Client().Put(t.Context(), "config/port", "80"))
-	p := f.run("elect config --leader", "")
-	p.prints("config/port, which has no lease")
-	p.exits(cli.ExitData)
+	for _, args := range []string{"config --leader", "config v"} {
+		p := f.run("elect "+args, "")
+		p.prints("config/port, which has no lease")
+		p.exits(cli.ExitData)
+	}
 }
 
 func TestElectionIsSharedWithTheRecipe(t *testing.T) {

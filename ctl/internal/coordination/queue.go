@@ -18,6 +18,7 @@ type place struct {
 	cluster     *cluster
 	prefix, key string
 	created     int64 // the key's create revision
+	behindLock  bool  // a candidate has joined a queue that had a lock
 }
 
 func queueKey(name string, id clientv3.LeaseID) string { return fmt.Sprintf("%s/%x", name, id) }

@@ -113,15 +113,12 @@ func listQueue(cmd *cobra.Command, f *conn.ClientFlags, name string) error {
 	if len(resp.Kvs) == 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s is free\n", keyspace.Text(name))
 	}
-	waiters := 0
-	for i, kv := range resp.Kvs {
-		owner := keyspace.LockOwnerOf(kv.Value)
+	for i, kv := range withOneHolder(resp.Kvs) {
 		role, detail := "holder", ""
-		if i > 0 && (owner == nil || kv.CreateRevision != resp.Kvs[0].CreateRevision) { // --hold-for has two keys
+		if i > 0 {
 			role = "waiter"
-			waiters++
 		}
-		row := queueRow{waiters, cli.KeyOf(kv.Key), kv.CreateRevision, cli.LeaseID(kv.Lease), owner}
+		row := queueRow{i, cli.KeyOf(kv.Key), kv.CreateRevision, cli.LeaseID(kv.Lease), keyspace.LockOwnerOf(kv.Value)}
 		if kv.Lease == 0 {
 			detail = unleasedAdvice
 		} else if row.LockOwner != nil {

@@ -120,7 +120,7 @@ func TestHoldForOutlastsAKilledHolder(t *testing.T) {
 	key, _ := p.entersAlone()
 	waiter := f.run("lock l", enter)
 	waiter.prints("waiting behind")
-	f.run("lock l --list", "").prints(`^holder .*\nholder .*\nwaiter .*\n$`)
+	f.run("lock l --list", "").prints(`^holder .*held until.*\nwaiter .*\n$`)
 	p.signal(syscall.SIGKILL)
 	must(c.Revoke(ctx, clientv3.LeaseID(must(c.Get(ctx, key)).Kvs[0].Lease))) // stands for the expiry
 	again := f.run("lock l --no-wait --hold-for 1h", enter)
