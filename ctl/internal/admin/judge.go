@@ -229,6 +229,7 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 	case r.member == nil:
 		r.Next = "start the member, or correct --endpoints"
 	case quorum && slices.ContainsFunc(rows, r.linkedWith):
+		r.outOfReach = true
 		r.Next = "the member is connected to its peers, so it runs: add an address at which this machine reaches it to --endpoints, or correct its --advertise-client-urls"
 	case !quorum:
 		r.Next = "start the member: the cluster is unavailable without a quorum\nif too many machines or disks are lost: see holdfast recover --help"

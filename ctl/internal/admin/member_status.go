@@ -57,6 +57,7 @@ type memberStatus struct {
 	leader     string       // ID, or ""
 	confirmed  bool         // a quorum confirmed leader after another leader was seen
 	readPassed bool         // a linearizable read has succeeded
+	outOfReach bool         // the member has links to its peers, but this machine has no address for it
 	reported   bool         // the endpoint sent a reason.Report
 	conditions []reason.Condition
 	alarms     []reason.Alarm // of all members

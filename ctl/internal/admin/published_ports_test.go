@@ -34,7 +34,18 @@ func TestStatusBehindPublishedPorts(t *testing.T) {
 	poll.Until(t, "advice for the members without an endpoint", func() bool {
 		var err error
 		out, err = holdfast(t, "status", "--endpoints", published[0])
-		return cli.ExitCode(err) == cli.ExitUnavailable && strings.Contains(out, "connected to its peers") && !strings.Contains(out, "recover")
+		return cli.ExitCode(err) == cli.ExitUnavailable && strings.Contains(out, "connected to its peers") && !strings.Contains(out, "recover") &&
+			err.Error() == "2 of 3 members run, but can't be checked from this machine"
+	})
+
+	c.Kill(2)
+	poll.Until(t, "one row for a member that is down", func() bool {
+		out, err := holdfast(t, "status", "--endpoints", all)
+		return err != nil && err.Error() == "1 of 3 members can't serve clients" && strings.Contains(out, "start the member") && !strings.Contains(out, "unlisted")
+	})
+	poll.Until(t, "a row for a surplus endpoint", func() bool {
+		out, _ := holdfast(t, "status", "--endpoints", all+","+proc.UnusedAddress(t))
+		return strings.Contains(out, "unlisted")
 	})
 }
 

@@ -288,13 +288,15 @@ func verdict(rows []memberStatus) error {
 			found = append(found, text)
 		}
 	}
-	down, all := 0, 0
+	down, unchecked, all := 0, 0, 0
 	for _, r := range rows {
 		if r.State == "unlisted" {
 			continue
 		}
 		all++
-		if !answered(r) && r.State != "split" || r.State == "leaderless" || r.State == "stalled" || r.Reason == reason.DataDirRemoved {
+		if r.outOfReach {
+			unchecked++
+		} else if !answered(r) && r.State != "split" || r.State == "leaderless" || r.State == "stalled" || r.Reason == reason.DataDirRemoved {
 			down++
 		}
 		add(r.State == "split" || slices.ContainsFunc(rows, r.foreignTo), "the endpoints don't form one cluster")
@@ -306,6 +308,7 @@ func verdict(rows []memberStatus) error {
 		}
 	}
 	add(down > 0, fmt.Sprintf("%d of %d members can't serve clients", down, all))
+	add(unchecked > 0, fmt.Sprintf("%d of %d members run, but can't be checked from this machine", unchecked, all))
 	if len(found) == 0 {
 		return nil
 	}

@@ -41,7 +41,9 @@ func (s surveyor) survey(ctx context.Context, known []*pb.Member) (rows []member
 	for _, r := range rows {
 		occupants[r.Endpoint] = conn.Occupant{History: conn.History{Cluster: r.Cluster, Lineage: r.Lineage}, Member: r.ID}
 	}
-	reference.lists = s.flags.ResolveAmong(ctx, reference.lists, occupants, reference.Endpoint)
+	advertised := reference.lists
+	reference.lists = s.flags.ResolveAmong(ctx, advertised, occupants, reference.Endpoint)
+	published := !slices.EqualFunc(advertised, reference.lists, func(a, b *pb.Member) bool { return slices.Equal(a.ClientURLs, b.ClientURLs) })
 	if reference.lists == nil {
 		reference = memberStatus{lists: known}
 		for _, r := range rows {
@@ -50,6 +52,9 @@ func (s surveyor) survey(ctx context.Context, known []*pb.Member) (rows []member
 	}
 	if reference.lists != nil {
 		rows = s.askMembers(ctx, reference, rows)
+	}
+	if published {
+		rows = s.withoutPortsOfAbsent(rows)
 	}
 	eachRow(rows, func(r *memberStatus) {
 		if r.silentWithoutReason() {
@@ -115,6 +120,23 @@ func (s surveyor) askMembers(ctx context.Context, reference memberStatus, given 
 		}
 	}
 	return rows
+}
+
+// withoutPortsOfAbsent omits the unlisted endpoints that don't respond, if they can all be the published ports of members
+// that don't respond. Such an endpoint reports no ID to match.
+func (s surveyor) withoutPortsOfAbsent(rows []memberStatus) []memberStatus {
+	rest := slices.DeleteFunc(slices.Clone(rows), func(r memberStatus) bool { return r.member == nil && r.ID == "" && !answered(r) })
+	absent := 0
+	for _, r := range rest {
+		given := slices.ContainsFunc(s.flags.Members(), func(e string) bool { return sameEndpoint(e, r.Endpoint) })
+		if !answered(r) && !given && !slices.ContainsFunc(rows, r.linkedWith) {
+			absent++
+		}
+	}
+	if len(rows)-len(rest) > absent {
+		return rows
+	}
+	return rest
 }
 
 // standsFor reports whether the endpoint is that of a listed member.
