@@ -33,6 +33,7 @@ type Reader struct {
 	*archive.Archive
 	status *cli.StatusLine
 	shown  bool
+	warned map[string]bool
 }
 
 // progressEvery is the time between two updates of the progress line.
@@ -44,7 +45,7 @@ func Open(cmd *cobra.Command, dir string) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, last := &Reader{Archive: a, status: cli.NewStatusLine(cmd.ErrOrStderr())}, time.Now()
+	r, last := &Reader{Archive: a, status: cli.NewStatusLine(cmd.ErrOrStderr()), warned: map[string]bool{}}, time.Now()
 	a.Progress = func(file string, revision int64) {
 		if time.Since(last) >= progressEvery {
 			last, r.shown = time.Now(), true
@@ -62,10 +63,13 @@ func (r *Reader) ClearProgress() {
 	}
 }
 
-// PrintWarnings writes each warning to standard error.
+// PrintWarnings writes each warning to standard error, unless an earlier call has.
 func (r *Reader) PrintWarnings(warnings ...string) {
 	for _, w := range warnings {
-		r.status.Say("warning: "+w, false)
+		if !r.warned[w] {
+			r.warned[w] = true
+			r.status.Say("warning: "+w, false)
+		}
 	}
 }
 

@@ -75,6 +75,7 @@ const hashTimeout = 10 * time.Minute
 func (s *step) connect(ctx context.Context, accept func(identity) error) (*cluster, error) {
 	var list *clientv3.MemberListResponse
 	c := &cluster{}
+	defer func() { s.reached = len(c.members) > 0 }()
 	err := s.flags.WithConfig(ctx, s.config, func(ctx context.Context, client *clientv3.Client) (err error) {
 		if list, err = client.MemberList(ctx); err != nil {
 			return err
@@ -101,9 +102,6 @@ func (s *step) connect(ctx context.Context, accept func(identity) error) (*clust
 	c.close()
 	if denied(missing) {
 		return nil, missing
-	}
-	if len(c.members) > 0 {
-		missing = fmt.Errorf("%w\nrepeat this step once all members run, or add --allow-missing-members", missing)
 	}
 	return nil, cli.ExitWith(cli.ExitUnavailable, missing)
 }

@@ -176,6 +176,19 @@ func databasesIn(dir string) []string {
 	return names
 }
 
+func TestDeathDuringAStepNamesTheFlag(t *testing.T) {
+	f, dir := startFake(t), t.TempDir()
+	done := make(chan error, 1)
+	go func() {
+		done <- runStep("prepare", dir, "--endpoints="+f.endpoint, fmt.Sprint("--timeout=", poll.Limit))
+	}()
+	poll.Until(t, "the trial's file", func() bool { return len(databasesIn(dir)) > 0 })
+	f.server.Stop()
+	if err := <-done; cli.ExitCode(err) != cli.ExitUnavailable || !strings.Contains(err.Error(), "--allow-missing-members") {
+		t.Errorf("prepare ends with %v", err)
+	}
+}
+
 func TestInterruptedStepLeavesNoCopy(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("a process can't send itself a signal")

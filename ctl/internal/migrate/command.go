@@ -54,6 +54,7 @@ type step struct {
 	journal  *journal
 	stderr   io.Writer
 	warnings []string
+	reached  bool // some member responded at the last connect
 }
 
 // outcome is the result of a step, for the operator.
@@ -66,7 +67,7 @@ type outcome struct {
 func (s *step) bind(cmd *cobra.Command, do func(context.Context) (outcome, error)) *cobra.Command {
 	s.flags.Bind(cmd)
 	cmd.Args = cli.ExactArgs(1)
-	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
+	run := cli.Run(func(cmd *cobra.Command, args []string) error {
 		out, err := cli.NewPrinter(cmd.OutOrStdout(), s.flags.Output)
 		if err != nil {
 			return err
@@ -91,6 +92,13 @@ func (s *step) bind(cmd *cobra.Command, do func(context.Context) (outcome, error
 		}
 		return s.print(out, result)
 	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		if cli.ExitCode(err) == cli.ExitUnavailable && s.reached && !s.allowMissing {
+			return fmt.Errorf("%w\nrepeat this step once all members run, or add --allow-missing-members", err)
+		}
+		return err
+	}
 	return cmd
 }
 

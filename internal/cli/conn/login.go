@@ -139,7 +139,7 @@ func openTerminal() (*os.File, error) {
 func askPassword(name string) (string, error) {
 	terminal, err := openTerminal()
 	if err != nil {
-		return "", cli.ExitWith(cli.ExitUsage, fmt.Errorf("user %s needs a password, but there is no terminal to prompt on: pass --user %s:PASSWORD or set $HOLDFAST_PASSWORD", name, name))
+		return "", cli.ExitWith(cli.ExitUsage, fmt.Errorf("user %s needs a password, but there is no terminal to prompt on: pass --user %s:PASSWORD or set $HOLDFAST_PASSWORD"+withheld, name, name))
 	}
 	defer terminal.Close()
 	prompt := terminal
@@ -160,8 +160,11 @@ func AskPassword(terminal, prompt *os.File, question string) (string, error) {
 	return string(password), err
 }
 
+// withheld follows advice to set a variable that WithoutSecrets may have removed.
+const withheld = " (holdfast env withholds the password from its command)"
+
 const loginHelp = `login required: authentication is enabled (%w)
-  with a password:     --user NAME, which prompts for the password, or $HOLDFAST_USER and $HOLDFAST_PASSWORD
+  with a password:     --user NAME, which prompts for the password, or $HOLDFAST_USER and $HOLDFAST_PASSWORD` + withheld + `
   with a certificate:  --cert and --key, with the user name as the certificate's common name`
 
 // Explain adds the next step to an authentication or permission error.

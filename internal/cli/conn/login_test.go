@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
@@ -63,5 +66,11 @@ func TestPipedPasswordIsReadOnce(t *testing.T) {
 	}
 	if rest, _ := io.ReadAll(r); string(rest) != "rest" {
 		t.Errorf("%q remains, want the second line", rest)
+	}
+}
+
+func TestAdviceNamesTheWithheldPassword(t *testing.T) {
+	if err := new(LoginFlags).Explain(rpctypes.ErrUserEmpty); !strings.Contains(err.Error(), "holdfast env withholds") {
+		t.Errorf("got %q, want the reason why the variables may have no effect", err)
 	}
 }
