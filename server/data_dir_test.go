@@ -47,7 +47,7 @@ func TestWALDir(t *testing.T) {
 	}
 	cfg := c.configs[0]
 	cfg.WALDir, cfg.ListenClientURLs = "", freeURL(t)
-	if _, err := Start(cfg); err == nil || !strings.Contains(err.Error(), "has snapshots: set --wal-dir") {
+	if _, err := Start(cfg); err == nil || !strings.Contains(err.Error(), "so pass that directory as --wal-dir") {
 		t.Errorf("without the flag: %v", err)
 	}
 	other := newCluster(t, 1)
@@ -56,7 +56,7 @@ func TestWALDir(t *testing.T) {
 	if err := other.members[0].Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Start(cfg); err == nil || !strings.Contains(err.Error(), "--wal-dir: there is no WAL in") {
+	if _, err := Start(cfg); err == nil || !strings.Contains(err.Error(), "there is no WAL in --wal-dir") {
 		t.Errorf("with the flag, where there was none: %v", err)
 	}
 }

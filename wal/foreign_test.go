@@ -148,3 +148,19 @@ func TestAdoptedSegmentStaysInLog(t *testing.T) {
 		})
 	}
 }
+
+// Two sides of a fork have the same owner and the same entry IDs.
+func TestCopyOverOtherSideOfFork(t *testing.T) {
+	for name, overwrite := range map[string]func(fs *disk.Mem){
+		"one segment":  func(fs *disk.Mem) { copyFileOver(t, writeLog(t, testID, 6, 4, 100), fs, segmentName(1)) },
+		"shorter copy": func(fs *disk.Mem) { copyOver(t, writeLog(t, testID, 2, 3, 100), fs) },
+	} {
+		fs := writeLog(t, testID, 6, 4, 200)
+		overwrite(fs)
+		_, _, err := Open(testOptions(fs))
+		var corrupt *CorruptError
+		if !errors.As(err, &corrupt) || corrupt.Mendable() || !strings.Contains(corrupt.Reason, "does not continue the previous segment") {
+			t.Errorf("%s: Open returns %v", name, err)
+		}
+	}
+}

@@ -160,6 +160,8 @@ func (r *replay) startAt(batches []scannedBatch) {
 //
 // (*) Also if the batch's own header shows that it follows a durable gap (see [replay.provesGapDurable]).
 //
+// Open also fails if a segment may continue another history (see [replay.breaksChain]).
+//
 // Corruption of the newest batch is mistaken for a torn write until a later write proves that batch durable.
 // [Log.Idle] limits this window by writing an empty batch as proof.
 func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []scannedBatch) error {
@@ -176,6 +178,10 @@ func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []sca
 			}
 			at = sb.to
 			continue
+		}
+		if i == 0 && sb.intact && r.breaksChain(seg) {
+			return r.corruptError(im.name + " does not continue the previous segment, probably because a copy was written over " +
+				"this directory (to use that copy, put it in an empty directory)")
 		}
 		if !here.Before(r.proven) && !r.provesGapDurable(sb) {
 			return r.stopAtTornTail(im, sb, countIntact(batches[i:]))
@@ -209,6 +215,16 @@ func (r *replay) continuesLog(h *header) bool {
 		return false
 	}
 	return h.effect() == KindReset || h.effect() == KindRepair || r.state.contains(h.prev)
+}
+
+// breaksChain reports whether a segment may be left over from another history of this disk. No crash breaks the chain,
+// because the previous segment was synced up to the link. If a gap hides the chain value, only the superblock can show
+// that the two segments belong together: a copy's superblock ends before the link of a leftover segment.
+func (r *replay) breaksChain(seg *segmentInfo) bool {
+	if r.gap != nil {
+		return r.super.version > 0 && r.super.floor.At.Before(seg.link)
+	}
+	return r.chainKnown && seg.open != nil && seg.open.chain != r.chain
 }
 
 // provesGapDurable reports whether sb is an intact batch that follows a durable but unreadable range. Such

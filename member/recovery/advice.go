@@ -11,11 +11,13 @@ import (
 func hex(id uint64) string { return strconv.FormatUint(id, 16) }
 
 // dirArguments returns the command-line arguments that locate this member's data, for use in messages.
-func (s *starter) dirArguments() string {
-	if s.cfg.LogDir != s.cfg.Dir {
-		return reason.ShellWord(s.cfg.Dir) + " --wal-dir " + reason.ShellWord(s.cfg.LogDir)
+func (s *starter) dirArguments() string { return dirArguments(s.cfg.Dir, s.cfg.LogDir) }
+
+func dirArguments(dir, logDir string) string {
+	if logDir != dir {
+		return reason.ShellWord(dir) + " --wal-dir " + reason.ShellWord(logDir)
 	}
-	return reason.ShellWord(s.cfg.Dir)
+	return reason.ShellWord(dir)
 }
 
 // historyChoices returns advice for an operator whose member has a different history than its peers. The advice lists

@@ -7,7 +7,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
@@ -100,20 +99,6 @@ func TestOnePeerProvesThatTheDiskWasReplaced(t *testing.T) {
 		self.Now += refusalTimeoutShort
 		if a := m.Tick(self); slices.Contains(a.Events, replica.Event(replica.OtherDiskEvent{})) != tt.rejoins || a.Exit != nil {
 			t.Errorf("%s: %+v", name, a)
-		}
-	}
-}
-
-func TestVolumesOfDifferentHistoriesAreRefused(t *testing.T) {
-	for lineage, want := range map[uint64]error{7: nil, 8: replica.ErrIdentity} {
-		other := committed(foundedLog(lineage))
-		other.snapshots = []raft.Index{5}
-		fs, name := committed(foundedLog(7)).store(t, 1), "snap/"+snapshot.FileName(other.log[4].ID())
-		writeFiles(t, fs, "/volume", string(fileContent(other.store(t, 1), "/data/"+name)), name)
-		cfg := repairConfig(fs, 1)
-		cfg.Dir, cfg.LogDir = "/volume", "/data"
-		if _, err := Start(newRepairHost(t, nil), Settings{}, cfg); !errors.Is(err, want) {
-			t.Errorf("a snapshot of lineage %d: %v", lineage, err)
 		}
 	}
 }

@@ -152,6 +152,9 @@ func (r *rejoin) errNever() error {
 }
 
 func (r *rejoin) fault() string {
+	if d := (*Disagreement)(nil); errors.As(r.why, &d) {
+		return "this member's files disagree: " + d.Reason
+	}
 	if r.empty() {
 		return r.cfg.Dir + " is empty, but the cluster lists this member as already started"
 	}

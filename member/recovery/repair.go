@@ -68,7 +68,7 @@ func (r *repair) fetch() (repaired bool, missing, err error) {
 			}
 		}
 	}
-	if !r.hasState() && len(sources) > 0 {
+	if sources = slices.DeleteFunc(slices.Clone(sources), func(s source) bool { return s.unproven }); !r.hasState() && len(sources) > 0 {
 		failures = append(failures, r.rebuildSnapshot(sources))
 	}
 	if lacks := r.missingData(); lacks != nil || r.failed != nil {
@@ -100,6 +100,9 @@ func (r *repair) missingData() error {
 
 // fetchEntries replaces damaged entries with a peer's copies.
 func (r *repair) fetchEntries(peer source) error {
+	if peer.unproven {
+		return nil // fetchSnapshot reports the reason
+	}
 	for i := 0; i < len(r.mend.Missing()); {
 		entries, err := r.entries(peer, r.mend.Missing()[i])
 		if err != nil {

@@ -43,6 +43,9 @@ func (r *repair) fetchSnapshot(peer source) error {
 	if r.missingData() == nil {
 		return nil
 	}
+	if peer.unproven {
+		return errUnproven
+	}
 	incoming, err := r.openSnapshots(incomingDir, r.disk.cluster)
 	if err != nil {
 		return err

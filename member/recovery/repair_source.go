@@ -3,7 +3,6 @@ package recovery
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/holdfast-db/holdfast/member/internal/fork"
 	"github.com/holdfast-db/holdfast/raft"
@@ -19,6 +18,9 @@ type source struct {
 	// fork is the first index at which the peer's log provably differs from this member's, or 0. It is always beyond
 	// this member's commit index.
 	fork raft.Index
+	// unproven is true if nothing shows that the peer has this member's history up to the damage. Such a peer may only
+	// replace an uncommitted tail, as any leader may.
+	unproven bool
 }
 
 var errOtherHistory = errors.New("the peer's data belongs to a different history")
@@ -56,27 +58,34 @@ func (r *repair) checkSource(url string, response Response) (source, error) {
 	if r.conflicts(peer.fork, peer.commit) {
 		return peer, errOtherHistory
 	}
-	return peer, r.compareAfterLostStamps(peer)
+	proven, err := r.provesHistory(peer)
+	peer.unproven = !proven
+	return peer, err
 }
 
-// compareAfterLostStamps covers a fork that the stamps can't show, because the damage includes the first entry of a term.
-// It compares a later entry with the peer's copy. The two logs seem to agree up to that entry, which is as late as
-// possible, so that the peer is unlikely to have compacted it. A peer without the entry proves nothing, and stays usable.
-func (r *repair) compareAfterLostStamps(peer source) error {
+var errUnproven = errors.New("no stamp or entry shows that the peer has this member's history")
+
+// provesHistory reports whether the peer has a stamp or an entry in common with this WAL, after the last stamp that the
+// damage has destroyed. It returns errOtherHistory if such an entry differs.
+func (r *repair) provesHistory(peer source) (proven bool, err error) {
 	upTo := peer.commit.Index
 	if peer.fork > 0 {
 		upTo = peer.fork - 1
 	}
-	for _, own := range fork.Of(r.own).AfterLostStamps(upTo) {
+	witnesses, needed := fork.Of(r.own).Witnesses(peer.stamps, upTo, !r.hasState())
+	for _, own := range witnesses {
 		copies, err := r.host.Entries(peer.url, wal.Wanted{First: own.Index, Last: own.Index, End: own.ID()})
 		if err != nil {
-			return err
+			return false, err
 		}
-		if slices.ContainsFunc(copies, func(e raft.Entry) bool { return e.ID() == own.ID() && e.CRC != own.CRC }) {
-			return errOtherHistory
+		for _, e := range copies {
+			if e.ID() == own.ID() && e.CRC != own.CRC {
+				return false, errOtherHistory
+			}
+			proven = proven || e.ID() == own.ID()
 		}
 	}
-	return nil
+	return proven || !needed, nil
 }
 
 // conflicts reports whether it is unsafe to use a peer's data. id identifies an entry in the peer's log. from is the

@@ -37,30 +37,32 @@ func repairCases() []repairCase {
 		change(&peers[0])
 		return peers
 	}
+	stamped := storedMember{log: trunk[:30], start: 8, snapshots: []raft.Index{8}, badSnapshots: []raft.Index{8}, hard: voted}
 	both := noSnapshot
 	both.badEntries = []raft.Index{29}
 	old, twin := boundLog(0xa, raft.Lineage{}), boundLog(0xb, raft.Lineage{})
 	upgraded := storedMember{log: old[:6], start: 4, hard: raft.HardState{Term: 1, Commit: 6}}
 	return []repairCase{
-		{"data without a lineage", upgraded, peer(old, 8, 8), 8, raft.HardState{Term: 1, Commit: 8}},
+		{"data without a lineage", upgraded, peer(old, 5, 5), 6, upgraded.hard},
 		{"a snapshot with the damaged file's name", noSnapshot, peer(trunk, 20, 20), 30, voted},
 		{"a snapshot inside the WAL", noSnapshot, peer(trunk, 27, 27), 30, raft.HardState{Term: 2, Vote: 2, Commit: 27}},
-		{"a snapshot beyond the WAL", noSnapshot, peer(trunk, 35, 35), 35, raft.HardState{Term: 2, Vote: 2, Commit: 35}},
+		{"a snapshot beyond the WAL, and a common stamp", stamped, peer(trunk, 35, 35), 35, raft.HardState{Term: 2, Vote: 2, Commit: 35}},
 		{"a snapshot before the WAL", noSnapshot, peer(trunk, 5, 5), 30, voted},
 		{"a peer without a snapshot", noSnapshot, peer(trunk, 0), 30, voted},
 		{"a peer whose newest snapshot is damaged", noSnapshot, with(peer(trunk, 5, 5, 27), func(m *storedMember) { m.badSnapshots = []raft.Index{27} }), 30, voted},
 		{"the gap is spread over two damaged peers", noSnapshot, slices.Concat(
 			with(peer(trunk, 5, 5), func(m *storedMember) { m.badEntries = []raft.Index{14} }),
 			with(peer(trunk, 12), func(m *storedMember) { m.badEntries = []raft.Index{17} })), 30, voted},
-		{"a snapshot that contradicts the tail", noSnapshot, peer(trunk[:26].term(3, 0xa3, 40), 28, 28), 30, raft.HardState{Term: 3, Commit: 30}},
+		{"a snapshot that contradicts the tail", stamped, peer(trunk[:26].term(3, 0xa3, 40), 28, 28), 30, raft.HardState{Term: 3, Commit: 30}},
 		{"the first entry of a term", badEntry(11), peer(trunk, 0), 30, voted},
 		{"the first entry of a term, and the last entry", badEntry(11, 30), peer(trunk, 0), 30, voted},
-		{"the first entry of a term, and the peer lacks the compared entry", badEntry(11), with(peer(trunk, 0), func(m *storedMember) { m.badEntries = []raft.Index{30} }), 30, voted},
 		{"the first entry of a term, which the peer has compacted", badEntry(11), peer(trunk, 20, 20), 30, voted},
 		{"an uncommitted entry", badEntry(29), peer(trunk[:26].term(3, 0xa3, 27), 0), 27, raft.HardState{Term: 3, Commit: 27}},
 		{"an uncommitted entry right after the peer's snapshot", badEntry(29), peer(trunk[:26].term(3, 0xa3, 27), 26, 26), 27, raft.HardState{Term: 3, Commit: 27}},
 		{"an uncommitted entry and no snapshot", both, peer(trunk[:26].term(3, 0xa3, 40), 5, 5), 30, raft.HardState{Term: 3, Commit: 30}},
 
+		{name: "no common stamp or entry", own: noSnapshot, peers: peer(trunk, 35, 35)},
+		{name: "a lost stamp, and the peer lacks the compared entry", own: badEntry(11), peers: with(peer(trunk, 0), func(m *storedMember) { m.badEntries = []raft.Index{30} })},
 		{name: "the peer lacks the entry", own: badEntry(29), peers: peer(trunk[:27], 0)},
 		{name: "the peer's other entry is uncommitted", own: badEntry(29), peers: with(peer(trunk[:26].term(3, 0xa3, 40), 0), func(m *storedMember) { m.hard.Commit = 26 })},
 		{name: "a gap that no peer has", own: noSnapshot, peers: with(peer(trunk, 5, 5), func(m *storedMember) { m.badEntries = []raft.Index{14} })},

@@ -101,6 +101,9 @@ func dataIn(fs disk.FS, dir string) ([]string, error) {
 // moveData moves a member's data from one directory to another. The superblock is moved last, so the
 // destination doesn't look like a member's directory until it is complete.
 func moveData(fs disk.FS, from, to string) error {
+	if err := forgetStarts(fs, from, ""); err != nil {
+		return err
+	}
 	names, err := dataIn(fs, from)
 	if err != nil || len(names) == 0 {
 		return err

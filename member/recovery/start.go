@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -66,7 +65,7 @@ func Start(host Host, set Settings, cfg replica.Config) (*Started, error) {
 		return nil, err
 	}
 	// The member is open and its WAL is durable, so any rejoin is complete. Remove the saved request to rejoin.
-	if err := errors.Join(DropNote(s.fs, s.readmissionPath()), s.recordForce()); err != nil {
+	if err := errors.Join(s.noteStart(), DropNote(s.fs, s.readmissionPath()), s.recordForce()); err != nil {
 		return nil, errors.Join(err, s.result.Replica.Close())
 	}
 	s.result.Config = s.cfg
@@ -124,7 +123,7 @@ func (s *starter) recover() error {
 			return err
 		// The disk reads differently now. The member's IDs may have been unreadable before, so read them again.
 		case s.result.HadData:
-			if err := s.identifyFromDisk(); err != nil {
+			if err := s.identifyFromDisk(); err != nil && !errors.As(err, new(*Disagreement)) { // open repeats that verdict
 				return err
 			}
 		}
@@ -135,6 +134,11 @@ func (s *starter) recover() error {
 // open opens the replica. If the WAL's superblock, which stores the member and cluster IDs, was unreadable earlier
 // but is readable now, open also reads those IDs and makes the checks that depend on them.
 func (s *starter) open() error {
+	if s.result.HadData {
+		if err := s.checkFiles(); err != nil {
+			return err
+		}
+	}
 	err := s.retryWhileDiskFull(func() (err error) {
 		s.result.Replica, err = replica.Open(s.cfg)
 		return err
@@ -176,6 +180,10 @@ func (s *starter) identify() error {
 		return s.beginRejoin(r)
 	case !empty:
 		return s.identifyFromDisk()
+	}
+	switch err := s.checkFiles(); {
+	case err != nil:
+		return err
 	case s.set.Existing && len(r.Peers) == 0:
 		return s.join()
 	case known && len(s.set.Others) > 0: // readmissionFile exists, so this member already belongs to a cluster
@@ -198,34 +206,17 @@ func Prepare(fs disk.FS, dir, logDir string) (empty bool, err error) {
 	if _, err := LoadNote(fs, path.Join(dir, readmissionFile), &r); err != nil || r.Accepted {
 		return false, err
 	}
-	if exists, err := wal.Exists(fs, logDir); err != nil || exists {
-		return false, err
-	}
-	return true, checkStray(fs, dir, logDir)
+	exists, err := wal.Exists(fs, logDir)
+	return !exists && err == nil, err
 }
 
-// checkStray is called if the WAL directory is empty. It returns an error if the data directory holds a WAL or
-// snapshots, so that a new member is not created on top of an existing member's files.
-func checkStray(fs disk.FS, dir, logDir string) error {
-	if logDir != dir {
-		inside, err := wal.Exists(fs, dir)
-		if err == nil && inside {
-			err = fmt.Errorf("--wal-dir: there is no WAL in %s, but --data-dir %s has a WAL: move super, *.wal and *.spare to the WAL directory, or omit the flag", logDir, dir)
-		}
-		if err != nil {
-			return err
-		}
+// checkFiles returns the verdict of [CheckFiles], and learns the peers of a member whose WAL no longer lists them.
+func (s *starter) checkFiles() error {
+	err := CheckFiles(s.fs, s.cfg.Dir, s.cfg.LogDir)
+	if d := (*Disagreement)(nil); errors.As(err, &d) {
+		s.addOthers(d.peers)
 	}
-	names, err := fs.List(path.Join(dir, replica.SnapshotDir))
-	if err != nil && !errors.Is(err, disk.ErrNotExist) {
-		return err
-	}
-	if slices.ContainsFunc(names, snapshot.IsName) {
-		return fmt.Errorf("there is no WAL in %s, but %s has snapshots: set --wal-dir if the WAL is stored elsewhere, and check that its volume is mounted. "+
-			"If the WAL is lost, save the data (holdfast salvage --without-log) and move the snapshots away",
-			logDir, path.Join(dir, replica.SnapshotDir))
-	}
-	return nil
+	return err
 }
 
 // identifyFromDisk reads the member and cluster IDs from the disk. The --initial-* flags apply only to the
@@ -245,7 +236,10 @@ func (s *starter) identifyFromDisk() error {
 		s.cfg.Initial = raft.Configuration{} // the flags describe a different cluster
 	}
 	s.cfg.Member, s.cfg.Cluster = raft.NodeID(id.Member), id.Cluster
-	return s.holdIfSuperseded(id.Incarnation)
+	if err := s.holdIfSuperseded(id.Incarnation); err != nil {
+		return err
+	}
+	return s.checkFiles()
 }
 
 func (s *starter) addMembers(config raft.Configuration) {

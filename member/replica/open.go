@@ -101,7 +101,7 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 			ErrIdentity, cfg.logDir(), rec.Member, rec.Cluster, uint64(cfg.Member), cfg.Cluster)
 		return nil, nil, errors.Join(err, log.Close())
 	}
-	if err := cmp.Or(checkVolumes(cfg, rec), checkNotFenced(cfg, rec)); err != nil {
+	if err := checkNotFenced(cfg, rec); err != nil {
 		return nil, nil, errors.Join(err, log.Close())
 	}
 	return log, rec, nil

@@ -105,24 +105,8 @@ func salvageOptions(c raft.Configuration) state.Options {
 // openSnapshots opens and lists a member's snapshot directory for reading. If cluster is 0, it accepts
 // snapshots of any cluster.
 func openSnapshots(fs vfs.FS, dir string, cluster uint64) (*snapshot.Dir, []snapshot.Info, error) {
-	snapshots, err := snapshot.OpenDir(snapshot.Options{
-		FS: noCleanupFS{fs}, Path: path.Join(dir, SnapshotDir), Cluster: cluster, AnyCluster: cluster == 0,
-	})
-	if errors.Is(err, vfs.ErrNotExist) {
-		return nil, nil, nil
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	infos, err := snapshots.List()
-	return snapshots, infos, err
+	return fork.OpenSnapshots(fs, path.Join(dir, SnapshotDir), cluster)
 }
-
-// noCleanupFS ignores the calls with which opening a snapshot directory would modify the disk.
-type noCleanupFS struct{ vfs.FS }
-
-func (noCleanupFS) MkdirAll(string) error { return nil }
-func (noCleanupFS) Remove(string) error   { return nil }
 
 // read builds s's state by loading a snapshot and applying the log entries after it. Among the intact snapshots of the
 // log's own history, it chooses the one from which the log can be replayed furthest.

@@ -43,10 +43,9 @@ type DataCheck struct {
 	Keys      int64  `json:"keys"`
 	// Missing says what is known to have been acknowledged and isn't on this disk.
 	Missing []string `json:"missing,omitempty"`
-	// LaterStart is as in Recovery.
-	LaterStart string `json:"later_start,omitempty"`
-	// OutdatedWAL is true if the later start is certain. LastWALDir is then the WAL directory of that
-	// start, if the directory is recorded and is not the one that was read.
+	// LaterStart is as in Recovery. OutdatedWAL is true if LaterStart is set. LastWALDir is then the WAL directory of the
+	// member's last start, if the directory is recorded and is not the one that was read.
+	LaterStart  string `json:"later_start,omitempty"`
 	OutdatedWAL bool   `json:"outdated_wal,omitempty"`
 	LastWALDir  string `json:"last_wal_dir,omitempty"`
 	// SnapshotAhead is true if the data above is from a snapshot that ends after the WAL. A start
@@ -146,7 +145,7 @@ func ReadWhole(d DataDirs) (found *replica.Checkup, err error) {
 		if len(found.Missing) > 0 {
 			return errors.New(found.Missing[0])
 		}
-		return found.Start
+		return cmp.Or(found.Start, recovery.CheckFiles(fs, d.Data, d.log()))
 	})
 	return found, err
 }
@@ -158,10 +157,13 @@ func (d DataDirs) check(fs disk.FS) (DataCheck, error) {
 	if err != nil {
 		return DataCheck{}, disk.AfterReadErrors(reads.Failed(), err)
 	}
+	files := d.disagreement(fs)
+	if files != nil {
+		found.Start, found.Missing = files, append(found.Missing, writesOfOtherFiles)
+	}
 	c := d.describe(found)
-	c.LaterStart, c.OutdatedWAL = d.folder(fs).LaterStart()
-	if c.OutdatedWAL {
-		c.Missing, c.LastWALDir = append(c.Missing, writesOfLaterStart), d.folder(fs).LastWALDir()
+	if files != nil {
+		c.Reason, c.LaterStart, c.OutdatedWAL, c.LastWALDir = "its files disagree", files.Reason, true, files.WALDir
 	}
 	if c.ReadErrors = reads.Failed(); c.ReadErrors != nil && c.Reason != "" {
 		c.Reason = disk.ErrUnreadable.Error()

@@ -246,11 +246,8 @@ func (in *installation) prepareWithFloor() (r Restored, err error) {
 		return r, err
 	}
 	dirs := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}
-	if len(in.dirs) == 1 {
-		r.LaterStart, _ = dirs.folder(in.fs).LaterStart()
-	}
-	if r.LaterStart != "" {
-		r.LastWALDir = dirs.folder(in.fs).LastWALDir()
+	if files := dirs.disagreement(in.fs); files != nil && !files.NoWAL && len(in.dirs) == 1 {
+		r.LaterStart, r.LastWALDir = files.Reason, files.WALDir
 	}
 	revision, floor := dirs.dataRevision(in.fs), dirs.storedFloor(in.fs)
 	if revision >= floor {

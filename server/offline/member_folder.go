@@ -76,20 +76,11 @@ func (s Startup) SettleMemberFolder() error {
 				return err
 			}
 		}
-		if f.HasWAL() {
-			s.warnOutdatedWAL(f)
+		if f.HasWAL() && !s.filesDisagree() { // the mark would overwrite evidence
 			s.warnUnmarked(cmp.Or(f.Mark(1), f.markEarlierImport()))
 		}
 		return nil
 	})
-}
-
-// warnOutdatedWAL must precede the mark of this start, which overwrites the evidence. The start continues, because an
-// operator may have put the older WAL back on purpose.
-func (s Startup) warnOutdatedWAL(f memberFolder) {
-	if text, certain := f.LaterStart(); certain {
-		s.Log.Warn("starting on an outdated WAL, so acknowledged writes may be missing", "reason", text)
-	}
 }
 
 // markEarlierImport completes an import into etcd's data directory that a released version made.
@@ -174,7 +165,7 @@ func (s Startup) warnSmallerCluster(program string, got Imported) {
 func (s Startup) MarkAfterStart(open bool) {
 	f := folderOf(s.FS, s.Settings)
 	switch {
-	case !f.Outdated():
+	case !f.Outdated(), !open && s.filesDisagree():
 	case open:
 		s.warnUnmarked(f.Mark(0))
 	default:

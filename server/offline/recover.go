@@ -52,8 +52,7 @@ type Recovery struct {
 	Missing []string `json:"missing,omitempty"`
 	// ReadErrors has the first I/O error of each file. Missing data may then be intact.
 	ReadErrors []string `json:"read_errors,omitempty"`
-	// LaterStart describes evidence that the member has run on a newer WAL than the one that was
-	// read. If the evidence is certain, Missing has an entry too.
+	// LaterStart says why the member's other files disagree with the WAL that was read. Missing then has an entry too.
 	LaterStart string `json:"later_start,omitempty"`
 
 	// NewCluster and NewRevision are those that the member begins with after Recover, and
@@ -151,7 +150,7 @@ func (d DataDirs) locked(f func(disk.FS) error) error {
 	if err == nil && !exists {
 		exists, err = recovery.Interrupted(fs, d.Data)
 	}
-	if err == nil && !exists {
+	if err == nil && !exists && (d.Log == "" || d.disagreement(fs) == nil) { // the explicit flag confirms that the WAL is lost
 		err = fmt.Errorf("%w: %s; if the member uses --wal-dir, pass that flag here too", wal.ErrNew, d.log())
 	}
 	if err != nil {
@@ -176,14 +175,19 @@ func (d DataDirs) salvage(fs disk.FS) (*replica.Salvaged, Recovery, error) {
 	if err != nil {
 		return nil, r, err
 	}
-	var certain bool
-	if r.LaterStart, certain = d.folder(fs).LaterStart(); certain {
-		r.Missing = append(r.Missing, writesOfLaterStart)
+	if files := d.disagreement(fs); files != nil {
+		r.LaterStart, r.Missing = files.Reason, append(r.Missing, writesOfOtherFiles)
 	}
 	return found, r, nil
 }
 
-// writesOfLaterStart is missing if the member has certainly run on a newer WAL.
-const writesOfLaterStart = "any writes since the member began to use a newer WAL (check --wal-dir)"
+// disagreement returns the verdict that would stop a start on these directories, or nil.
+func (d DataDirs) disagreement(fs disk.FS) (files *recovery.Disagreement) {
+	errors.As(recovery.CheckFiles(fs, d.Data, d.log()), &files)
+	return files
+}
+
+// writesOfOtherFiles is missing if the member's files disagree.
+const writesOfOtherFiles = "any writes that only a newer WAL or a snapshot holds, because the member's files disagree (check --wal-dir)"
 
 func hexID(id raft.NodeID) string { return settings.Hex(uint64(id)) }

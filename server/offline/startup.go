@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/recovery"
-	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -32,37 +31,26 @@ func (s Startup) CheckDataDir() error {
 	if err := s.checkInstalled(folderOf(s.FS, s.Settings).HasWAL()); err != nil {
 		return err
 	}
-	if err := s.checkSecondWAL(); err != nil {
-		return err
-	}
+	s.warnSecondWAL()
 	return s.checkMemberFolder()
 }
 
-// checkSecondWAL looks for a WAL in the data directory of a member with a separate WAL directory.
-// Two cases only cause a warning, because members have been run that way: the original of a WAL
-// that was copied to the WAL directory, and a WAL without a lineage.
-func (s Startup) checkSecondWAL() error {
+// warnSecondWAL reports an unused WAL in the data directory, such as the original of a WAL that was copied to the WAL
+// directory. recovery.CheckFiles decides whether the member may start.
+func (s Startup) warnSecondWAL() {
 	dir, walDir := s.Settings.DataDir, s.Settings.WALDir
 	dirInfo, _ := os.Stat(dir) // SameFile is false after an error
 	walInfo, _ := os.Stat(walDir)
-	if dir == walDir || os.SameFile(dirInfo, walInfo) {
-		return nil
+	if _, err := wal.Identify(s.FS, dir); err != nil || dir == walDir || os.SameFile(dirInfo, walInfo) || s.filesDisagree() {
+		return
 	}
-	used, usedErr := wal.Identify(s.FS, walDir)
-	second, secondErr := wal.Identify(s.FS, dir)
-	if moving, _ := recovery.Interrupted(s.FS, dir); moving || usedErr != nil || secondErr != nil {
-		return nil // recovery handles a missing or unreadable WAL, and completes a move
-	}
-	if config, _ := wal.LastKnown(s.FS, dir); second == used || config.Lineage.ID == 0 && config.Lineage.Origin != raft.Restored {
-		s.Log.Warn("the data directory holds a second WAL, which is not used; if a restore lacked --wal-dir, repeat the restore with that flag. "+
-			"If the member has run without --wal-dir since the WAL was copied, only the second WAL has those writes: stop the member now, and run the command, which saves them. "+
-			"Then move super, *.wal and *.spare from the data directory to a new directory, and keep those files",
-			"data-dir", dir, "wal-dir", walDir, "command", "holdfast salvage "+shellPath(dir)+" FILE")
-		return nil
-	}
-	return fmt.Errorf("--data-dir %s and --wal-dir %s hold different WALs, for example after a restore or a start without --wal-dir: "+
-		"repeat the restore with --wal-dir, or compare `holdfast check %s` with and without --wal-dir; to use the WAL directory, "+
-		"save the other WAL's data with `holdfast salvage %[3]s FILE`, and move super, *.wal and *.spare from the data directory to a new directory; to use the other WAL, omit --wal-dir", dir, walDir, shellPath(dir))
+	s.Log.Warn("the data directory holds a second WAL, which is not used; if the member has ever run on that WAL instead, stop the member, and run the command, which saves that WAL's data. "+
+		"Then move super, *.wal and *.spare from the data directory to a new directory, and keep those files",
+		"data-dir", dir, "wal-dir", walDir, "command", "holdfast salvage "+shellPath(dir)+" FILE")
+}
+
+func (s Startup) filesDisagree() bool {
+	return recovery.CheckFiles(s.FS, s.Settings.DataDir, s.Settings.WALDir) != nil
 }
 
 // ExplainMixedCopy names the ordinary causes of an incomplete WAL. The start is refused all the same,

@@ -17,7 +17,7 @@ func memberBasics() []Option {
 			bind: text(func(c *server.Config) *string { return &c.Name })},
 		{Name: "data-dir", Default: "${name}.etcd", Help: "Directory for all data that must survive a restart.",
 			bind: text(func(c *server.Config) *string { return &c.DataDir })},
-		{Name: "wal-dir", Help: "Separate directory for the write-ahead log (WAL), for example on a faster disk. It can't change after the first start.",
+		{Name: "wal-dir", Help: "Separate directory for the write-ahead log (WAL), for example on a faster disk. To change it later, move the WAL's files.",
 			bind: text(func(c *server.Config) *string { return &c.WALDir })},
 		{Name: "snapshot-count", Class: Inert, Why: "snapshots are triggered by the size of the WAL",
 			Help: "Number of committed entries that trigger a snapshot.",

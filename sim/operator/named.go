@@ -168,7 +168,7 @@ var named = []struct{ name, text string }{
 	{"repair-without-stamp", "fresh seed=630963362 wal-dir: restart 2 +295ms; stop 1; revert-wal 2; overwrite all; copy 3; start 1; revert 3"},
 	// Reverted disks repeat a term. The first leader's entry was never committed, but no member can know that.
 	{"repeated-term-uncommitted", "fresh seed=126703055 tiny wal-dir: revert-wal 1 +13ms; copy 2 +1ms; stop 2 +0s; revert-wal 1,2,3; revert-snapshots 3 +500ms; revert-wal 1"},
-	// Documented limits: a copy is written over the segments of a fork's other side; a repair fetches the other side's snapshot.
+	// A copy is written over the segments of a fork's other side; a repair meets only the other side's snapshot.
 	{"copy-over-fork", "fresh seed=13: stop all; copy all; start all; write; put; stop all; unmount 2; revert all; start all; stop 2; copy 2; remount 2; overwrite 2"},
 	{"repair-from-fork", "fresh seed=26 tiny: stop all; copy 1; start 1,2; write; write; stop 1,2; revert 1; start 1,3; write; revert-snapshots 2; start 2"},
 	// Three of five disks are reverted, so the last intact voter completes no quorum either.

@@ -176,12 +176,6 @@ func verdictText(c *offline.DataCheck) string {
 	if len(c.ReadErrors) > 0 && c.Reason == "" {
 		return "the member can start, but the disk returned I/O errors; check the disk's health"
 	}
-	switch {
-	case c.OutdatedWAL && c.Reason == "":
-		return "the WAL is outdated: a start on this WAL may lack acknowledged writes"
-	case startDropsSnapshot(c):
-		return fmt.Sprintf("a start would continue from the WAL, without the snapshot's entries %d to %d; the WAL was probably put back from an older copy", c.Log.Last+1, c.Index)
-	}
 	switch c.Verdict {
 	case offline.DataStarts:
 		return "the member can start; nothing is damaged"
@@ -213,17 +207,11 @@ func writeNext(w io.Writer, c *offline.DataCheck) {
 	case len(c.Snapshots) == 0 && c.Log.First > 1:
 		fmt.Fprintf(w, "first      %s has no snapshot at all: check that it is the member's --data-dir, and that its volume is mounted\n", c.DataDir)
 	}
-	switch {
-	case c.OutdatedWAL:
-		writeNewerWAL(w, c, dir)
-	case startDropsSnapshot(c):
-		writeKeepSnapshot(w, c, dir)
-	case c.LaterStart != "":
-		fmt.Fprintln(w, "first      make sure that this is the member's current WAL: check --wal-dir, and that the WAL is no older copy")
-		writeRepair(w, c, dir)
-	default:
-		writeRepair(w, c, dir)
+	if c.OutdatedWAL {
+		writeOtherWAL(w, c, dir)
+		return
 	}
+	writeRepair(w, c, dir)
 }
 
 // setAsideRoot returns the member's directory that contains set-aside data, or "" for "".

@@ -35,8 +35,11 @@ func (m leftoverWAL) put(key, walDir string) {
 	cluster.Stop(0)
 }
 
-// setPlace changes the record's WAL directory. Release 0.9 records none.
+// setPlace leaves only the record of releases 0.9 and 0.10, and changes its WAL directory. Release 0.9 records none.
 func (m leftoverWAL) setPlace(place string) {
+	for _, note := range must(filepath.Glob(filepath.Join(m.data, "start-*.json"))) {
+		must(0, os.Remove(note))
+	}
 	file, record := filepath.Join(m.data, "member.json"), map[string]json.RawMessage{}
 	must(0, json.Unmarshal(must(os.ReadFile(file)), &record))
 	record["wal_dir"] = must(json.Marshal(place))
@@ -53,7 +56,7 @@ func (m leftoverWAL) expect(flags, warning string, missing bool) {
 		root.SetErr(&stderr)
 		root.SetArgs(strings.Fields(strings.Replace(command, "%s", m.data, 1) + flags))
 		err := root.Execute()
-		if err != nil || !strings.Contains(stderr.String(), warning) || warning == "" && stderr.Len() > 0 || strings.Contains(stdout.String(), "newer WAL") != missing {
+		if (err != nil) != (missing && command == "check %s") || !strings.Contains(stderr.String(), warning) || warning == "" && stderr.Len() > 0 || strings.Contains(stdout.String(), "newer WAL") != missing {
 			m.t.Errorf("%s%s: %v; want the warning %q, and missing writes: %v\n%s%s", command, flags, err, warning, missing, &stderr, &stdout)
 		}
 	}
@@ -63,28 +66,26 @@ func TestLeftoverWALIsNoticed(t *testing.T) {
 	m := newLeftoverWAL(t)
 	m.expect("", "last started with its WAL in "+m.wal, true)
 	m.expect(" --wal-dir "+m.wal, "", false)
-	expectRun(t, "check -o json "+m.data, 0, `"later_start"`, `"keys":1`)
+	expectRun(t, "check -o json "+m.data, cli.ExitData, `"later_start"`, `"keys":1`)
 	expectRun(t, "recover "+m.data, cli.ExitData, "--wal-dir", "--accept-loss")
 	expectRun(t, "check -o json --wal-dir "+m.wal+" "+m.data, 0, `"keys":2`)
 
+	m.setPlace(m.wal)
+	m.expect("", "last started with its WAL in "+m.wal, true)
 	m.setPlace(".") // a start without --wal-dir was killed before it opened the WAL
 	m.expect("", "", false)
-	m.setPlace("")
-	m.expect("", "records a start that the WAL", false)
 	m.put("later", m.wal)
 	m.setPlace("")
-	m.expect("", "records 2 starts", true)
+	m.expect("", "records a start that the WAL", true)
 }
 
 func TestCheckAdvisesNoStartOnLeftoverWAL(t *testing.T) {
 	m := newLeftoverWAL(t)
-	text := expectRun(t, "check "+m.data, 0, "don't start the member on this WAL")
+	text := expectRun(t, "check "+m.data, cli.ExitData, "don't start the member on this WAL")
 	if strings.Contains(text, "as before") || strings.Contains(text, "nothing is damaged") {
 		t.Errorf("check advises a start on the outdated WAL:\n%s", text)
 	}
 	expectRun(t, advised(t, text, "check"), 0, " 2 keys", "start the member as before")
-	m.setPlace("")
-	expectRun(t, "check "+m.data, 0, "make sure that this is the member's current WAL")
 	expectRun(t, advised(t, text, "recover"), 0)
 }
 
@@ -110,10 +111,8 @@ func TestRestoreNoticesLeftoverWAL(t *testing.T) {
 
 func TestWarningOfSecondWALSavesItsWrites(t *testing.T) {
 	m := newLeftoverWAL(t)
-	m.put("only-in-leftover-1", "")
-	m.put("only-in-leftover-2", "")
 	cluster := servertest.Start(t, 1, func(c *server.Config) { c.DataDir, c.WALDir = m.data, m.wal })
 	cluster.Stop(0)
 	_, warning, _ := strings.Cut(cluster.Log(0), "holds a second WAL")
-	expectRun(t, advised(t, warning, "salvage"), 0, " 3 keys")
+	expectRun(t, advised(t, warning, "salvage"), 0, " 1 key")
 }

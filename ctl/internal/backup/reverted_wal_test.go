@@ -23,7 +23,8 @@ func advised(t *testing.T, text, name string) string {
 	return strings.NewReplacer("FILE", filepath.Join(t.TempDir(), "saved.db"), "newer.db", filepath.Join(t.TempDir(), "newer.db")).Replace(command[1])
 }
 
-// revertWAL returns the directories of a stopped member. Only the member's snapshot has the key "later".
+// revertWAL returns the directories of a stopped member. Only the member's snapshot has the key "later". The data
+// directory records no start that the WAL lacks, as if the WAL had been copied during the last run.
 func revertWAL(t *testing.T, members int) memberDirs {
 	var first memberDirs
 	cluster := servertest.Start(t, members, func(c *server.Config) {
@@ -43,16 +44,17 @@ func revertWAL(t *testing.T, members int) memberDirs {
 		return len(must(filepath.Glob(filepath.Join(first.data, "snap", "*.snap")))) > 0
 	})
 	cluster.Stop(0)
+	must(0, os.Remove(must(filepath.Glob(filepath.Join(first.data, "start-*.json")))[0]))
 	return memberDirs{first.data, older}
 }
 
 func TestSoleMemberWithSnapshotAheadOfWAL(t *testing.T) {
 	dirs := revertWAL(t, 1)
-	text := expectRun(t, "check "+dirs.args(""), 0, "a start would continue from the WAL")
+	text := expectRun(t, "check "+dirs.args(""), cli.ExitData, "its files disagree")
 	if strings.Contains(text, "start the member as before") || strings.Contains(text, "nothing is damaged") {
 		t.Errorf("check advises a start that drops the snapshot's data:\n%s", text)
 	}
-	expectRun(t, "check -o json "+dirs.args(""), 0, `"verdict":"starts"`, `"snapshot_ahead":true`)
+	expectRun(t, "check -o json "+dirs.args(""), cli.ExitData, `"verdict":"needs-operator"`, `"snapshot_ahead":true`)
 	expectRun(t, advised(t, text, "salvage"), 0, " 2 keys")
 	expectRun(t, advised(t, text, "recover"), 0)
 	expectRun(t, "check "+dirs.args(""), 0, " 2 keys", "start the member as before")
@@ -66,6 +68,9 @@ func TestPeerWithSnapshotAheadOfWAL(t *testing.T) {
 
 func TestAdviceForSetAsideSnapshot(t *testing.T) {
 	dirs := revertWAL(t, 1)
+	aside := filepath.Join(dirs.data, "set-aside", "1") // where a member with peers moves a snapshot of another history
+	must(0, os.MkdirAll(aside, 0o700))
+	must(0, os.Rename(filepath.Join(dirs.data, "snap"), filepath.Join(aside, "snap")))
 	cluster := servertest.Start(t, 1, func(c *server.Config) { c.DataDir, c.WALDir = dirs.data, dirs.wal })
 	poll.Until(t, "status to report the snapshot", func() bool {
 		text, _ := program.Run(t, "status", "--endpoints", cluster.Addr(0))

@@ -87,24 +87,38 @@ func (l *Log) damagedWithinTerm(i raft.Index) bool {
 	})
 }
 
-// AfterLostStamps returns, for each damaged range in which a term begins, an intact entry that follows the range.
-// The range may have held the only stamp that tells two leaders of that term apart, but the leaders' later entries
-// differ too. Each result is the last such entry up to the index upTo, or else the entry directly after the range.
-func (l *Log) AfterLostStamps(upTo raft.Index) (entries []*raft.Entry) {
+// Witnesses returns the evidence that another log must match before it may repair the WAL, or false if the stamps suffice.
+// The other log is described as for [Log.Find]. stateless is true if no snapshot holds the stamps of the compacted entries.
+//
+// The WAL may have lost the only stamp that tells two leaders of a term apart. A later stamp that both logs have closes that
+// gap. So does one identical entry, because the two leaders' entries differ too. The witnesses are an intact entry, which
+// is as late as possible, and a damaged entry whose checksum has survived.
+func (l *Log) Witnesses(stamps raft.Stamps, upTo raft.Index, stateless bool) (entries []raft.Entry, needed bool) {
 	rec := l.Recovered
-	for _, lost := range l.Faults {
-		if TermAt(rec, lost.First-1) == TermAt(rec, lost.Last) {
-			continue
-		}
-		at := l.lastIntact(max(upTo, lost.Last+1))
-		if at <= lost.Last || len(entries) > 0 && entries[len(entries)-1].Index == at {
-			continue
-		}
-		if e := l.Entry(at); e != nil {
-			entries = append(entries, e)
+	var lost wal.Fault // the last range that may hide a stamp
+	if stateless {
+		lost.Last = rec.Prev.Index
+	}
+	for _, f := range l.Faults {
+		if TermAt(rec, f.First-1) != TermAt(rec, f.Last) {
+			lost = f
 		}
 	}
-	return entries
+	common := func(s raft.Stamp) bool {
+		return s.Value != 0 && lost.Last < s.Index && s.Index <= min(upTo, rec.Last) && l.Entry(s.Index) != nil && !l.differsAt(s.Index, stamps)
+	}
+	if lost.Last == 0 || slices.ContainsFunc(stamps, common) {
+		return nil, false
+	}
+	if at := l.lastIntact(max(upTo, lost.Last+1)); at > lost.Last {
+		if e := l.Entry(at); e != nil {
+			entries = append(entries, *e)
+		}
+	}
+	if n := len(lost.CRCs); n > 0 && n == len(lost.Terms) {
+		entries = append(entries, raft.Entry{Index: lost.Last, Term: lost.Terms[n-1], CRC: lost.CRCs[n-1]})
+	}
+	return entries, true
 }
 
 // lastIntact returns the highest index up to upTo that is neither in a damaged range nor beyond the WAL's end.

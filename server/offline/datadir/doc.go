@@ -17,6 +17,5 @@
 //
 // examine.go decides what a start must do, marks.go writes both files, change.go performs resets
 // and imports, volume.go detects a folder on its own volume, and etcd.go and etcd_wal.go read etcd's
-// files. movable.go covers the folder of `holdfast snapshot restore`. later_start.go compares the record
-// with a WAL that a command reads.
+// files. movable.go covers the folder of `holdfast snapshot restore`.
 package datadir

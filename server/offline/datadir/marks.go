@@ -58,7 +58,7 @@ type record struct {
 	// the record, and ignore a removal of the folder.
 	Incarnation raft.Incarnation `json:"incarnation"`
 	Boot        uint64           `json:"boot"`
-	// WALDir is the absolute path of a separate WAL directory, or walInData. Release 0.9 and older omit it.
+	// WALDir is the result of recovery.WALPlace. Release 0.9 and older omit it.
 	WALDir string `json:"wal_dir,omitempty"`
 	// Importing takes this record's place as soon as the WAL has its incarnation.
 	Importing *record `json:"importing,omitempty"`
@@ -139,7 +139,7 @@ func (d Dirs) Mark(opens uint64) error {
 	if err := recovery.SaveNote(d.FS, d.Marker(), marker{About: about, folder: next}); err != nil {
 		return err
 	}
-	return recovery.SaveNote(d.FS, d.Record(), record{folder: next, Incarnation: m.incarnation, Boot: m.boot + opens, WALDir: d.walPlace()})
+	return recovery.SaveNote(d.FS, d.Record(), record{folder: next, Incarnation: m.incarnation, Boot: m.boot + opens, WALDir: recovery.WALPlace(d.Data, d.WAL)})
 }
 
 // MarkUnused records that the member's data supersedes the database in a folder that belongs to

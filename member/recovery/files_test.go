@@ -1,0 +1,120 @@
+package recovery
+
+import (
+	"errors"
+	"math/rand/v2"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// startOnVolumes starts and stops a member whose WAL is in /data, and whose data directory is /volume.
+func startOnVolumes(host Host, fs disk.FS, others ...string) (rejoined bool, err error) {
+	cfg := repairConfig(fs, 1)
+	cfg.Dir, cfg.LogDir = "/volume", "/data"
+	started, err := Start(host, Settings{URLs: []string{"http://n1"}, Others: others}, cfg)
+	if err != nil {
+		return false, err
+	}
+	return started.Rejoined, started.Replica.Close()
+}
+
+// copyWAL writes the selected files of the WAL in from's /data into a directory of another disk.
+func copyWAL(t *testing.T, from, to *disk.Mem, dir, suffix string) {
+	names, _ := from.List("/data")
+	for _, name := range names {
+		if wal.IsName(name) && strings.HasSuffix(name, suffix) {
+			_ = to.Delete(path.Join(dir, name)) // the file may be missing
+			writeFiles(t, to, dir, string(fileContent(from, path.Join("/data", name))), name)
+		}
+	}
+}
+
+func wipeWAL(fs *disk.Mem) {
+	names, _ := fs.List("/data")
+	for _, name := range names {
+		_ = fs.Delete(path.Join("/data", name))
+	}
+}
+
+func TestMemberWithDisagreeingFilesRejoins(t *testing.T) {
+	other := committed(foundedLog(8))
+	other.snapshots = []raft.Index{5}
+	for name, change := range map[string]func(fs, older *disk.Mem){
+		"missing WAL":    func(fs, _ *disk.Mem) { wipeWAL(fs) },
+		"outdated WAL":   func(fs, older *disk.Mem) { wipeWAL(fs); copyWAL(t, older, fs, "/data", "") },
+		"old superblock": func(fs, older *disk.Mem) { copyWAL(t, older, fs, "/data", "super") },
+		"second WAL":     func(fs, _ *disk.Mem) { copyWAL(t, startedOnce(t, other.store(t, 1)), fs, "/volume", "") },
+		"foreign snapshot": func(fs, _ *disk.Mem) {
+			file := "snap/" + snapshot.FileName(other.log[4].ID())
+			writeFiles(t, fs, "/volume", string(fileContent(other.store(t, 1), "/data/"+file)), file)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			older := startedOnce(t, committed(foundedLog(7)).store(t, 1))
+			fs := startedOnce(t, older.Clone())
+			change(fs, older)
+			if _, err := startOnVolumes(newRepairHost(t, nil), fs); !errors.As(err, new(*Disagreement)) || !errors.Is(err, errStillWaiting) {
+				t.Fatalf("without a quorum: %v", err)
+			}
+			host := readmittingHost{newRepairHost(t, []storedMember{committed(foundedLog(7))})}
+			for k, interrupted := 1, true; interrupted; k++ {
+				cut := fs.Clone()
+				cut.SetInjector(disk.StopAt(k))
+				rejoined, err := startOnVolumes(host, cut) // the flags list no peer
+				if interrupted = err != nil; !interrupted && !rejoined {
+					t.Fatal("the member starts on its old files")
+				}
+				cut.SetInjector(nil)
+				cut = cut.Crash(rand.New(rand.NewPCG(uint64(k), 1)), disk.CrashOptions{})
+				if _, err := startOnVolumes(host, cut); err != nil || CheckFiles(cut, "/volume", "/data") != nil {
+					t.Fatalf("power lost after %d operations: %v; %v", k, err, CheckFiles(cut, "/volume", "/data"))
+				}
+			}
+		})
+	}
+}
+
+func startedOnce(t *testing.T, fs *disk.Mem) *disk.Mem {
+	t.Helper()
+	if _, err := startOnVolumes(newRepairHost(t, nil), fs); err != nil {
+		t.Fatal(err)
+	}
+	return fs
+}
+
+// The first start and each restart are cut at every disk operation.
+func TestPowerLossCausesNoDisagreement(t *testing.T) {
+	start := func(fs disk.FS) error {
+		cfg := repairConfig(fs, 1)
+		cfg.Dir, cfg.LogDir, cfg.Initial.Members = "/volume", "/data", []raft.Member{{ID: 1, Voter: true, Address: "http://n1"}}
+		started, err := Start(newRepairHost(t, nil), Settings{URLs: []string{"http://n1"}}, cfg)
+		if err != nil {
+			return err
+		}
+		return started.Replica.Close()
+	}
+	for k, interrupted := 1, true; interrupted; k++ {
+		fs := disk.NewMem()
+		interrupted = false
+		for round := range uint64(3) {
+			fs.SetInjector(disk.StopAt(k))
+			interrupted = start(fs) != nil || interrupted
+			fs.SetInjector(nil)
+			fs = fs.Crash(rand.New(rand.NewPCG(uint64(k), round)), disk.CrashOptions{})
+			if err := start(fs); err != nil {
+				t.Fatalf("power lost after %d operations of round %d: %v", k, round, err)
+			}
+		}
+		wipeWAL(fs)
+		if err := start(fs); !errors.As(err, new(*Disagreement)) || replica.Forgetful(err) {
+			t.Fatalf("a sole member without its WAL: %v", err)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/raft"
+)
+
+// startNote records a start in the data directory, once that start has opened the WAL. The file's name has the boot
+// number, so that an older copy that is written over the directory doesn't replace the note.
+type startNote struct {
+	Incarnation raft.Incarnation `json:"incarnation"`
+	Boot        uint64           `json:"boot"`
+	// WALDir is the absolute path of a separate WAL directory, or walInData. Release 0.9 omits the field.
+	WALDir string `json:"wal_dir"`
+	// Peers are the peer URLs through which the member can rejoin without its WAL.
+	Peers []string `json:"peers,omitempty"`
+}
+
+const (
+	startNotePattern = "start-*.json"
+	// folderRecord has the fields of a startNote, and is the only evidence that releases 0.9 and 0.10 have left.
+	folderRecord = "member.json"
+	walInData    = "."
+)
+
+// WALPlace returns the form in which a file in the data directory records the WAL directory.
+func WALPlace(dir, logDir string) string {
+	data, _ := filepath.Abs(dir) // "" after an error, which means unknown
+	log, _ := filepath.Abs(logDir)
+	if data == log {
+		return walInData
+	}
+	return log
+}
+
+func (n startNote) walDir(dir string) string {
+	if n.WALDir == walInData {
+		return dir
+	}
+	return n.WALDir
+}
+
+func isStartNote(name string) bool {
+	matches, _ := path.Match(startNotePattern, name)
+	return matches
+}
+
+// loadStarts returns the records of earlier starts. An unreadable note shows only that there was a start.
+func loadStarts(fs disk.FS, dir, logDir string) (starts []startNote) {
+	names, _ := fs.List(dir) // the start reports this error
+	for _, name := range names {
+		if !isStartNote(name) && name != folderRecord {
+			continue
+		}
+		var n startNote
+		if _, err := LoadNote(fs, path.Join(dir, name), &n); err != nil {
+			n = startNote{}
+		}
+		if name == folderRecord && n.Incarnation == 0 {
+			continue
+		}
+		// folderRecord is written before the WAL is opened, so its last boot counts only against a leftover original.
+		if leftover := logDir == dir && n.WALDir != walInData && n.WALDir != ""; name == folderRecord && !leftover {
+			n.Boot = max(n.Boot, 1) - 1
+		}
+		starts = append(starts, n)
+	}
+	return starts
+}
+
+// noteStart records this start. On a full disk the older note stays, which causes no disagreement.
+func (s *starter) noteStart() error {
+	opened := s.result.Replica.Recovered()
+	name := fmt.Sprintf("start-%d.json", opened.Boot)
+	note := startNote{opened.Incarnation, opened.Boot, WALPlace(s.cfg.Dir, s.cfg.LogDir), s.set.Others}
+	err := SaveNote(s.fs, path.Join(s.cfg.Dir, name), note)
+	if err == nil {
+		err = forgetStarts(s.fs, s.cfg.Dir, name)
+	}
+	if errors.Is(err, disk.ErrNoSpace) {
+		return nil
+	}
+	return err
+}
+
+// forgetStarts removes the start notes in dir, except the named note.
+func forgetStarts(fs disk.FS, dir, keep string) error {
+	names, err := fs.List(dir)
+	if errors.Is(err, disk.ErrNotExist) {
+		return nil
+	}
+	for _, name := range names {
+		if name != keep && isStartNote(strings.TrimSuffix(name, ".tmp")) {
+			err = errors.Join(err, DropNote(fs, path.Join(dir, name)))
+		}
+	}
+	return err
+}
