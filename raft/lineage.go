@@ -10,8 +10,8 @@ type Lineage struct {
 	// Index is the index of the configuration entry that introduced the ID.
 	Index  Index
 	Origin Origin
-	// RevisionFloor is the lowest revision at which the state machine of a restored cluster may
-	// continue. Raft does not interpret it. Each restored member has its own value in its initial
+	// RevisionFloor is the lowest revision at which the state machine of a restored or forced cluster
+	// may continue. Raft does not interpret it. Each restored member has its own value in its initial
 	// configuration, and the first leader records the highest value that it knows.
 	RevisionFloor uint64
 }

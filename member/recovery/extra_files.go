@@ -49,7 +49,7 @@ func describeExtraFile(fs disk.FS, dir, name string) ([]ExtraFile, error) {
 	case name == readmissionFile:
 		return describeReadmission(fs, at)
 	case name == forcedFile:
-		return []ExtraFile{{at, "records the values of --force-failover-id, and whether the last start had --force-new-cluster; the member ignores a repeated value, and ignores the flag until it has started without the flag"}}, nil
+		return []ExtraFile{{at, "records the values of --force-failover-id, whether the last start had --force-new-cluster, and whether a forced start was refused; the member ignores a repeated value, and ignores the flag until it has started without the flag"}}, nil
 	case name == supersededFile:
 		return []ExtraFile{{at, "a cluster with a different history lists this sole voter, which does not serve clients until you run `holdfast recover`"}}, nil
 	case name == divergenceFile:

@@ -44,12 +44,17 @@ func (s *starter) force() error {
 	s.addMembers(st.Config.Config)
 	responses := s.host.Survey(s.set.Others)
 	if urls := s.quorumOfOthers(&st, responses); len(urls) > 0 {
-		err := fmt.Errorf("%w (%s); nothing was changed. Remove the flag, or stop the other members first. "+
+		err := fmt.Errorf("%w (%s); no data was changed. Remove the flag. To force anyway, stop the other members, and pass a new --force-failover-id. "+
 			"To clone the cluster from a copy, use a --name, --initial-advertise-peer-urls and --advertise-client-urls that no member has", ErrForceRefused, strings.Join(urls, ", "))
 		if s.unlisted(st.Config.Config, responses) {
-			return UnlistedCopy{err}
+			err = UnlistedCopy{err}
 		}
-		return err
+		return errors.Join(err, s.recordRefusal())
+	}
+	// A supervisor repeats a refused start until the other members happen to lack a quorum, as during a restart.
+	if s.repeatsRefusal() && len(st.Config.Config.Members) > 1 {
+		return forceRefusal("refused because an earlier forced start was refused, and the other members may be down only briefly; no data was changed. " +
+			"Remove the flag. If the other members are permanently lost, pass --force-failover-id with a new value, such as the current time")
 	}
 	// Ignoring the flag would let a copy join the original cluster. Forcing would split a moved member from its cluster.
 	if !s.lastForce.WithoutFlag && !s.isNewFailover() && len(st.Config.Config.Members) > 1 {

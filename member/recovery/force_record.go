@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// forcedFile exists if the previous start had --force-new-cluster, or any start had --force-failover-id. The flag
-// takes effect only at a member's first start after it is added, and an ID only once, so either is harmless if it is
-// left in the settings.
+// forcedFile exists if the previous start had --force-new-cluster or was a refused forced start, or if any start had
+// --force-failover-id. The flag takes effect only at a member's first start after it is added, and an ID only once, so
+// either is harmless if it is left in the settings.
 const forcedFile = "forced.json"
 
 const forceIgnored = "--force-new-cluster was already set at the previous start and has no effect; remove the flag. To force again, start the member once without it, or pass a new --force-failover-id"
@@ -26,6 +26,10 @@ type forceRecord struct {
 	// lacked --force-new-cluster.
 	FailoverIDs []string `json:"failover_ids,omitempty"`
 	WithoutFlag bool     `json:"without_flag,omitempty"`
+	// Refused is true if a forced start was refused because of a quorum, and no start has succeeded since. RefusedID is
+	// the --force-failover-id of the last such start.
+	Refused   bool   `json:"refused,omitempty"`
+	RefusedID string `json:"refused_id,omitempty"`
 
 	unreadable bool
 }
@@ -46,7 +50,7 @@ func loadForceRecord(fs disk.FS, dir string) (r forceRecord, err error) {
 
 // save writes forcedFile, or removes the file if the record is empty.
 func (r forceRecord) save(fs disk.FS, dir string) error {
-	if r.WithoutFlag && len(r.FailoverIDs) == 0 {
+	if r.WithoutFlag && !r.Refused && len(r.FailoverIDs) == 0 {
 		return DropNote(fs, path.Join(dir, forcedFile))
 	}
 	return SaveNote(fs, path.Join(dir, forcedFile), r)
@@ -56,7 +60,7 @@ func (r forceRecord) save(fs disk.FS, dir string) error {
 // a leftover ID must not split a restored cluster either.
 func ForgetForce(fs disk.FS, dir string) error {
 	r, err := loadForceRecord(fs, dir)
-	if err != nil || r.WithoutFlag {
+	if err != nil || r.WithoutFlag && !r.Refused {
 		return err
 	}
 	return forceRecord{FailoverIDs: r.FailoverIDs, WithoutFlag: true}.save(fs, dir)
@@ -66,6 +70,22 @@ func ForgetForce(fs disk.FS, dir string) error {
 // record may hold the value. An ignored value only needs another start, whereas a wrong force can lose writes.
 func (s *starter) isNewFailover() bool {
 	return s.set.FailoverID != "" && !s.lastForce.unreadable && !slices.Contains(s.lastForce.FailoverIDs, s.set.FailoverID)
+}
+
+// recordRefusal records in forcedFile that this start is refused. An unreadable file stays, because that file already
+// keeps the flag and every ID from taking effect.
+func (s *starter) recordRefusal() error {
+	r := s.lastForce
+	if r.unreadable {
+		return nil
+	}
+	r.Refused, r.RefusedID = true, s.set.FailoverID
+	return r.save(s.fs, s.cfg.Dir)
+}
+
+// repeatsRefusal reports whether a forced start was refused, and this start brings no new --force-failover-id.
+func (s *starter) repeatsRefusal() bool {
+	return s.lastForce.Refused && (!s.isNewFailover() || s.set.FailoverID == s.lastForce.RefusedID)
 }
 
 // forceIsLeftover reports whether the previous start had --force-new-cluster too, and was a start of the same member.
@@ -108,7 +128,8 @@ func (s *starter) listedAsOwner() (listed bool) {
 // A member without data also records a failover ID before it is opened.
 func (s *starter) recordForce() error {
 	s.logIgnoredForce()
-	r, changed := s.lastForce, false
+	r, changed := s.lastForce, s.lastForce.Refused
+	r.Refused, r.RefusedID = false, ""
 	switch {
 	case s.leftoverForce:
 	case s.set.Force:

@@ -2,10 +2,13 @@ package recovery
 
 import (
 	"errors"
+	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 // No peer responds, so the start can rely only on the record and on the disk, which lists n1 at http://n1.
@@ -86,6 +89,91 @@ func TestFailoverIDForcesOnce(t *testing.T) {
 		}
 		if err := started.Replica.Close(); err != nil || started.Forced != step.forced {
 			t.Fatalf("start %d: forced: %t, error %v", i, started.Forced, err)
+		}
+	}
+}
+
+// changingHost has running peers with a quorum while quorum is set, and no peers otherwise.
+type changingHost struct {
+	*repairHost
+	quorum bool
+}
+
+func (h *changingHost) Members(string) (Roster, error) {
+	if !h.quorum {
+		return Roster{}, ErrNoQuorum
+	}
+	return Roster{Cluster: 0xc1, History: &History{Lineage: 7, Established: true}}, nil
+}
+
+func (h *changingHost) Survey(urls []string) (responses []Response) {
+	for _, u := range urls {
+		roster, err := h.Members(u)
+		responses = append(responses, Response{Roster: roster, Err: err})
+	}
+	return responses
+}
+
+// The power fails after each start. The peers have a quorum only during the starts that say so.
+func TestRefusedForceStaysRefused(t *testing.T) {
+	type start struct {
+		flag, quorum bool
+		id, want     string
+	}
+	flag, id := start{flag: true, quorum: true, want: "refused"}, start{id: "a", quorum: true, want: "refused"}
+	for name, starts := range map[string][]start{
+		"flag, then an ID":     {flag, {flag: true, want: "refused"}, {flag: true, want: "refused"}, {flag: true, id: "a", want: "forced"}, {flag: true, id: "a"}},
+		"ID, then a new ID":    {id, {id: "a", want: "refused"}, {flag: true, id: "a", want: "refused"}, {id: "b", want: "forced"}},
+		"both, then the flag":  {flag, {}, {flag: true, id: "a", quorum: true, want: "refused"}, {flag: true, want: "refused"}},
+		"the flag was removed": {flag, {}, {flag: true, want: "forced"}},
+	} {
+		fs := committed(foundedLog(7)).store(t, 1)
+		for i, s := range starts {
+			set := Settings{Name: "n1", URLs: []string{"http://n1"}, Force: s.flag, FailoverID: s.id}
+			started, err := Start(&changingHost{newRepairHost(t, nil), s.quorum}, set, repairConfig(fs, 1))
+			got := ""
+			switch {
+			case errors.Is(err, ErrForceRefused) && strings.Contains(err.Error(), "--force-failover-id"):
+				got = "refused"
+			case err != nil:
+				t.Fatalf("%s, start %d: %v", name, i, err)
+			case started.Forced:
+				got = "forced"
+			}
+			if got != s.want {
+				t.Fatalf("%s, start %d: got %q, want %q", name, i, got, s.want)
+			}
+			fs = fs.Crash(nil, disk.CrashOptions{DropAll: true})
+		}
+	}
+}
+
+// The power fails at each disk operation of a forced start. The log must get exactly one entry that raises the revision,
+// also after a further forced start, which drops no voter.
+func TestInterruptedForceRaisesRevisionOnce(t *testing.T) {
+	stored := committed(foundedLog(7)).store(t, 1)
+	force := func(fs disk.FS, id string) (*Started, error) {
+		cfg := repairConfig(fs, 1)
+		cfg.RevisionFloor = 5000
+		return Start(newRepairHost(t, nil), Settings{Name: "n1", URLs: []string{"http://n1"}, FailoverID: id}, cfg)
+	}
+	for n, interrupted := 1, true; interrupted; n++ {
+		fs := stored.Clone()
+		fs.SetInjector(disk.StopAt(n))
+		_, err := force(fs, "a")
+		interrupted = err != nil
+		started, err := force(fs.Crash(rand.New(rand.NewPCG(uint64(n), 0)), disk.CrashOptions{}), "b")
+		if err != nil {
+			t.Fatalf("power loss at operation %d: %v", n, err)
+		}
+		raises := 0
+		for _, c := range started.Replica.Recovered().Configs {
+			if l := c.Config.Lineage; l.Index == c.At.Index && l.RevisionFloor == 5000 {
+				raises++
+			}
+		}
+		if err := started.Replica.Close(); err != nil || raises != 1 {
+			t.Fatalf("power loss at operation %d: %d entries raise the revision; error %v", n, raises, err)
 		}
 	}
 }

@@ -177,3 +177,19 @@ func TestSuperblockErrorKeepsSupersededMemberStopped(t *testing.T) {
 		}
 	}
 }
+
+// Release 0.10 left this note on an intact disk whose peers had reverted disks.
+func TestNoteOfRevertedPeersIsDropped(t *testing.T) {
+	fs, name := committed(foundedLog(7)).store(t, 1), "/data/"+readmissionFile
+	note := map[string]any{"peers_reverted": true, "committed": raft.EntryID{Term: 2, Index: 21}}
+	if err := SaveNote(fs, name, note); err != nil {
+		t.Fatal(err)
+	}
+	started, err := newRepairHost(t, nil).start(fs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := started.Replica.Close(); err != nil || !started.HadData || fileContent(fs, name) != nil {
+		t.Errorf("kept its data: %t, note %q, error %v", started.HadData, fileContent(fs, name), err)
+	}
+}

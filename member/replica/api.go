@@ -38,9 +38,9 @@ type Config struct {
 	// different bootstraps or restores. The driver must then send a [PeerReportEvent] for each connection, and a
 	// starting member waits for these reports before it votes.
 	Lineages bool
-	// RevisionFloor applies to a cluster that was restored from a backup. If this member becomes the first leader, the
-	// store's revision is raised to at least this value. The value must exceed every revision that was used after
-	// earlier restores of the same backup.
+	// The store's revision is raised to at least RevisionFloor if this member becomes the first leader of a cluster that
+	// was restored from a backup, or if [StandAlone] removes a voter. The value must exceed every revision that the lost
+	// data has used.
 	RevisionFloor int64
 	// Rand is the only source of randomness, for the incarnation, WAL salts and election timeouts.
 	Rand *rand.Rand

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -47,9 +48,10 @@ func (r *Replica) standAlone() (left []raft.Member, err error) {
 	}
 	alone.Members[0].Incarnation = r.recovered.Incarnation
 	alone.Lineage = raft.Lineage{ID: r.Core.cfg.Rand.Uint64() | 1, Index: r.recovered.Last + 1, Origin: raft.Forced}
-	// The first leader of a restored cluster raises the store's revision to RevisionFloor. If there has been no leader
-	// yet, carry the floor over to the new cluster history (lineage).
-	if active.Lineage.ID == 0 && active.Lineage.Origin == raft.Restored {
+	// The removed voters may have issued revisions that this log lacks, so raise the store's revision to RevisionFloor.
+	// A restored cluster that has had no leader yet still has to raise its revision too.
+	dropsVoter := slices.ContainsFunc(left, func(m raft.Member) bool { return m.Voter || m.OldVoter })
+	if dropsVoter || active.Lineage.ID == 0 && active.Lineage.Origin == raft.Restored {
 		alone.Lineage.RevisionFloor = max(active.Lineage.RevisionFloor, uint64(max(r.Core.cfg.RevisionFloor, 0)))
 	}
 	write := r.newTermWrite(alone)

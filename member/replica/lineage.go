@@ -50,7 +50,7 @@ func commandsOf(e *raft.Entry) []byte {
 }
 
 // membershipAt converts config, the configuration in the entry at index, to the state machine's representation. If
-// that entry starts a new cluster history ([raft.Lineage]), as after a restore, the result also carries the minimum
+// that entry starts a new cluster history ([raft.Lineage]), as after a restore or a forced start, the result also carries the minimum
 // revision at which the store must continue.
 func membershipAt(index raft.Index, config raft.Configuration) state.Membership {
 	m := membership(config)

@@ -132,7 +132,7 @@ func features() []Option {
 func unsafeFeatures() []Option {
 	return []Option{
 		{Name: "force-new-cluster", Help: "Create a new single-member cluster from this member's data. " +
-			"Refused while the other members have a quorum, unless this member's name and peer URLs are new. Ignored if the same member's previous start also had the flag.",
+			"Refused while the other members have a quorum, unless this member's name and peer URLs are new. After a refusal, use --force-failover-id. Ignored if the same member's previous start also had the flag.",
 			bind: truth(func(c *server.Config) *bool { return &c.ForceNewCluster })},
 		{Name: "unsafe-no-fsync", Help: "Disable fsync: a power failure then loses acknowledged writes.",
 			bind: truth(func(c *server.Config) *bool { return &c.UnsafeNoFsync })},

@@ -60,6 +60,7 @@ var actions = []action{
 	{"damage-snapshots", anyMachines, 0, offline(each((*machine).damageSnapshots))},
 	{"damage-entry", anyMachines, 0, offline(each((*machine).damageEntry))},
 	{"set-aside-killed", anyMachines, 0, each((*machine).setAsideKilled)},
+	{"force-unattended", oneMachine, 0, each((*machine).forceUnattended)},
 	{"terminate", anyMachines, 0, each((*machine).terminate)},
 	{"misdirect", oneMachine, 0, each((*machine).misdirect)},
 	{"block", someDials, 0, (*world).block},
@@ -172,6 +173,12 @@ func (m *machine) forceNewCluster() {
 		m.halt(shutdown)
 		m.force, m.enabled = true, true
 	}
+}
+
+// forceUnattended is like forceNewCluster, but nobody reads the first refusal.
+func (m *machine) forceUnattended() {
+	m.forceNewCluster()
+	m.unattended = true
 }
 
 func (p *process) changeMember(c replica.MemberChange) bool {

@@ -228,6 +228,7 @@ func (w *world) watchForce(p *process) (check func()) {
 	if v.lastMachine != p.machine && before.last != nil && before.last.config != nil && len(before.last.config.Members) == 1 {
 		leftover = false
 	}
+	otherVoter := func(m raft.Member) bool { return m.ID != p.Config.Member && (m.Voter || m.OldVoter) }
 	return func() {
 		switch {
 		case !v.last.forced || v.last == before.last || interrupted:
@@ -237,6 +238,8 @@ func (w *world) watchForce(p *process) (check func()) {
 			w.fail(forcedWrongly, "the forced restart of %v drops entries up to %v", p, before.last)
 		case w.settled && w.rewired < began && w.quorumWithout(p, before.last, began):
 			w.fail(forcedWrongly, "%v is forced while the other members serve with a quorum", p)
+		case v.last.config.Lineage.RevisionFloor == 0 && slices.ContainsFunc(before.last.config.Members, otherVoter):
+			w.fail(forcedWrongly, "the forced restart of %v drops a voter, and doesn't raise the revision", p)
 		}
 	}
 }

@@ -179,7 +179,7 @@ func (p *process) alarmed() bool {
 // problems needs a step that has changed a disk or an address, or forced a new cluster.
 func (p *process) checkConditions() {
 	mayCause := func(st step) bool {
-		return slices.Contains([]string{"wipe", "revert", "unmount", "swap", "force", "restore", "recover", "set-aside", "set-aside-killed",
+		return slices.Contains([]string{"wipe", "revert", "unmount", "swap", "force", "force-unattended", "restore", "recover", "set-aside", "set-aside-killed",
 			"add", "misdirect", "clone", "move", "update", "damage-entry", "damage-snapshots",
 			"revert-wal", "revert-superblock", "revert-snapshots", "overwrite"}, st.verb)
 	}

@@ -35,10 +35,11 @@ type machine struct {
 	// contested is a disk whose copies have met a documented risk, so that any of them may count, or none.
 	contested raft.Incarnation
 
-	listed   targets // --initial-cluster; empty on a spare machine
-	existing bool    // --initial-cluster-state=existing
-	force    bool    // --force-new-cluster
-	vouched  bool    // --vouch-peer-url
+	listed     targets // --initial-cluster; empty on a spare machine
+	existing   bool    // --initial-cluster-state=existing
+	force      bool    // --force-new-cluster
+	unattended bool    // the flag stays after the next refusal, and the member stays down until a step starts it
+	vouched    bool    // --vouch-peer-url
 
 	volume    *volume
 	unmounted *volume // the real volume, while the machine uses the empty mount point

@@ -28,6 +28,7 @@ var named = []struct{ name, text string }{
 	{"set-aside-interrupted", "fresh: set-aside-killed 3; complete all"},
 	{"force-flag-left", "fresh: stop all; force 1; restart 1; add 2; add 3; stop all; start 1; start all; restart 1; serves all"},
 	{"force-refused", "fresh: force 1; complete all"},
+	{"force-refused-again", "fresh: force-unattended 1; stop 2; start 1; start 2; complete all"},
 	{"forced-member-diverges", "fresh: stop all; force 1; stop 1; start 2,3; put; start 1; refuses 1; complete 2,3"},
 	// Each disk is replaced as soon as the previous member is ready.
 	{"rolling", "fresh: wipe 1 +0s; ready 1 +0s; wipe 2 +0s; ready 2 +0s; wipe 3 +0s; ready 3 +0s; wipe 1 +0s; ready 1 +0s; wipe 2; complete all"},

@@ -163,6 +163,9 @@ func (p *process) exit(err error) {
 	p.checkDisplaced(err)
 	p.end(killed)
 	switch {
+	case errors.Is(err, recovery.ErrForceRefused) && p.unattended:
+		p.unattended, p.enabled = false, false
+		p.volume.sawForce, p.volume.lastMachine = true, p.machine // from now on, the flag is a leftover
 	case errors.Is(err, recovery.ErrForceRefused):
 		p.force = false // as the message advises
 		p.start()

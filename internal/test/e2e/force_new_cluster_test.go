@@ -48,6 +48,12 @@ func TestForceNewCluster(t *testing.T) {
 			if got := must(connect(t, survivor.ClientURL).Get(patient(t), "last"))(t); len(got.Kvs) != 1 && name == "holdfast" {
 				t.Error("the last acknowledged put is lost")
 			}
+			if name == "holdfast" {
+				seen := want.Header.Revision
+				if r := <-connect(t, survivor.ClientURL).Watch(patient(t), "", clientv3.WithPrefix(), clientv3.WithRev(seen+1)); r.CompactRevision <= seen {
+					t.Errorf("a watch that has seen revision %d continues: %+v", seen, r)
+				}
+			}
 			if err := survivor.Kill(); err != nil { // the flag is needed once only
 				t.Fatal(err)
 			}

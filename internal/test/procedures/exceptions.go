@@ -36,7 +36,7 @@ var (
 	twoClusters = &exception{
 		action:   "You restore or force one member while the others still serve, or the others return with their old data.",
 		prevents: "Two clusters would accept writes at the addresses of one, and one side's writes would be lost.",
-		wayOut:   "Stop all members. Repeat the restore or the refused start. If a forced member has already served, run `holdfast recover` on it.",
+		wayOut:   "Stop all members. Repeat the restore, or add a new `--force-failover-id` to the refused start. If a forced member has already served, run `holdfast recover` on it.",
 	}
 	leftoverForce = &exception{
 		action:   "A member that was once forced has gained peers and lost them, and restarts with the flag still set.",

@@ -195,6 +195,7 @@ var restoreProcedures = []procedure{{
 	exception: twoClusters,
 	wayOut: func(t *runner.Trial) {
 		t.Stop(1, 2, 3)
+		t.Set("force-failover-id", "after-refusal", 1)
 		t.Force(1)
 		t.Join(1, 2, 3)
 	},
