@@ -42,6 +42,7 @@ func newCluster(t testing.TB, n int, edit ...func(*Config)) *cluster {
 		cfg.ListenClientURLs, cfg.AdvertiseClientURLs = client, client
 		cfg.ListenPeerURLs, cfg.InitialAdvertisePeerURLs = peer, peer
 		cfg.Logger = slog.New(slog.DiscardHandler)
+		cfg.Seams.NewPorts = true
 		cfg.RPCServer = cmp.Or(os.Getenv("ETCD_RPC_SERVER"), cfg.RPCServer) // as for processes
 		for _, f := range edit {
 			f(&cfg)

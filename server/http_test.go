@@ -61,7 +61,8 @@ func TestMetricsURLs(t *testing.T) {
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.ListenClientURLs, cfg.ListenPeerURLs, cfg.ListenMetricsURLs = freeURL(t), freeURL(t), freeURL(t)
 	cfg.AdvertiseClientURLs, cfg.InitialAdvertisePeerURLs = cfg.ListenClientURLs, cfg.ListenPeerURLs
-	cfg.InitialCluster = "default=" + cfg.ListenPeerURLs + ",other=" + freeURL(t) // which never starts
+	other := freeURL(t) // which never starts
+	cfg.InitialCluster = "default=" + cfg.ListenPeerURLs + ",other=" + other
 	s, err := Start(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -87,7 +88,7 @@ func TestMetricsURLs(t *testing.T) {
 			t.Errorf("%s: %.100s, want %s", path, got, want)
 		}
 	}
-	want := "503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: no leader: [peers-unreachable] waiting for the other members: none can be reached ("
+	want := "503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: no leader: [awaiting-founders] waiting for other=" + other + ": "
 	for _, u := range []string{cfg.ListenMetricsURLs, cfg.ListenClientURLs} {
 		poll.Within(t, poll.Limit, func() error { // the member reports disk-stalled during a slow write
 			if got := fetch(t, u+"/readyz"); !strings.HasPrefix(got, want) {

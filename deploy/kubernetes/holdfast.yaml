@@ -52,7 +52,7 @@ metadata:
 spec:
   serviceName: holdfast-members
   replicas: 3
-  podManagementPolicy: Parallel # no member becomes ready until a quorum is running
+  podManagementPolicy: Parallel # no member of a new cluster becomes ready until all members run
   selector:
     matchLabels: *labels
   template:

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 )
 
@@ -81,6 +82,10 @@ func conform(o options) error {
 	var cases []outcome
 	for i, test := range tests {
 		fmt.Printf("\r\x1b[K%d/%d %s", i+1, len(tests), test)
+		if d := explainedBy(outcome{name: test}, known); d != nil && !o.etcd && strings.HasPrefix(d.reason, hangs) {
+			cases = append(cases, outcome{name: test, verdict: skipped, reason: d.reason})
+			continue
+		}
 		cases = append(cases, s.runWithRetry(test)...)
 	}
 	fmt.Print("\r\x1b[K")

@@ -35,6 +35,10 @@ type difference struct {
 // sometimes begins the reason of a difference whose cases may pass.
 const sometimes = "sometimes: "
 
+// hangs begins the reason of a difference whose tests never end. A timeout would leave their servers on the ports of
+// later tests, so these tests are skipped.
+const hangs = "hangs: "
+
 // readKnown reads a file of known differences.
 func readKnown(text string) (out []*difference, err error) {
 	for number, line := range strings.Split(text, "\n") {

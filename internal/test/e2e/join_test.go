@@ -62,9 +62,7 @@ func TestMemberThatCannotJoinEnds(t *testing.T) {
 func TestMemberWaitsForOthers(t *testing.T) {
 	t.Parallel()
 	j := &joiner{t, startCluster(t, 3), nil}
-	if err := j.cluster.KillAll(); err != nil {
-		t.Fatal(err)
-	}
+	killAfterSync(t, j.cluster, j.cluster.Members[2])
 	first := j.cluster.Members[0]
 	if err := first.Start(); err != nil {
 		t.Fatal(err)

@@ -170,13 +170,15 @@ func TestRevertedDisksWaitForRecover(t *testing.T) {
 	o.run("salvage", c.Members[1].DataDir+"/before-recovery/1", t.TempDir()+"/old.db")
 }
 
+// The others are down while the emptied member listens for them.
 func TestEmptiedFounderYieldsToItsCluster(t *testing.T) {
 	t.Parallel()
 	o, c := drill{t}, startCluster(t, 3)
 	m := c.Members[0]
 	alone := "--initial-cluster=" + m.Name + "=" + m.PeerURL
 	o.put(m, "real")
-	o.do(m.Kill(), m.Wipe(), m.Start(alone))
+	killAfterSync(t, c, m)
+	o.do(m.Wipe(), m.Restart(patient(t), alone), c.StartAll())
 	o.expectWaiting(m, "superseded")
 	o.do(c.KillAll(), m.Start(alone))
 	o.expectWaiting(m, "superseded")

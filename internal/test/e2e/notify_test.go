@@ -68,8 +68,10 @@ func TestServiceManagerLearnsWhatMemberWaitsFor(t *testing.T) {
 	check(t, m.Kill())
 	m.SetExtra()
 	check(t, m.StartCommand(notify))
-	await("waiting for the other members: none can be reached")
+	await("waiting for n2=" + c.Members[1].PeerURL + ", n3=")
 	check(t, c.Members[1].Start())
+	await("waiting for n3=")
+	check(t, c.Members[2].Start())
 	if last := await("READY=1"); last != "STATUS=" {
 		t.Errorf("a member that serves shows %q", last)
 	}

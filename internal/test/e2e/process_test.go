@@ -93,10 +93,11 @@ func checkLog(t *testing.T, m *proc.Member) {
 	}
 }
 
-// TestReadyNeedsQuorum: one of three members alone is not ready and does not serve; with a second one it does.
+// TestReadyNeedsQuorum: one of three restarted members alone is not ready and does not serve; with a second one it does.
 func TestReadyNeedsQuorum(t *testing.T) {
 	t.Parallel()
-	c := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 3})
+	c := startCluster(t, 3)
+	stopAll(t, c)
 	first, second := c.Members[0], c.Members[1]
 	if err := first.Start(); err != nil {
 		t.Fatal(err)

@@ -132,7 +132,7 @@ func TestEmptiedMajorityStartsWithSurvivor(t *testing.T) {
 		}
 	}
 	for _, m := range m {
-		j.start(m, "--election-timeout=5000") // for so long the two wait for the third, whose start may be slow
+		j.start(m)
 	}
 	for _, m := range m[1:] {
 		j.expectLine(m, "holdfast recover --help")

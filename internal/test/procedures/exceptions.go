@@ -23,6 +23,11 @@ var (
 		prevents: "Members that have lost durable state could elect a leader that lacks acknowledged writes.",
 		wayOut:   "Run `holdfast recover` on the [most advanced disk](../recovery.md#loss-of-quorum).",
 	}
+	missingFounder = &exception{
+		action:   "Only a majority of a new cluster's members starts.",
+		prevents: "Machines that boot without their volumes look the same, and would serve an empty store.",
+		wayOut:   "Start the missing members, or restart the others with [a shorter `--initial-cluster`](recovery-rules.md#founding).",
+	}
 	mixedFiles = &exception{
 		action:   "A single-member cluster starts on a copy that was made file by file during writes, or on old files that were copied over newer files.",
 		prevents: "Files of different ages look like a disk that lost acknowledged writes. A start would hide that loss.",

@@ -60,14 +60,30 @@ var membershipProcedures = []procedure{{
 		t.Restart(3)
 	},
 }, {
-	name:    "boot-with-late-member",
-	summary: "Two members of a new cluster serve before the third starts for the first time.",
+	name:    "boot-without-member",
+	summary: "Only two of a new cluster's three members start.",
 	steps: func(t *runner.Trial) {
 		t.Configure(1, 2, 3)
 		t.Start(1, 2)
+	},
+	exception: missingFounder,
+	wayOut: func(t *runner.Trial) {
+		t.Stop(1, 2)
+		t.Configure(1, 2)
+		t.Start(1, 2)
 		t.Write(1, runner.Kept)
+		t.Join(1, 3)
+	},
+}, {
+	name:    "boot-with-late-member",
+	summary: "The third member of a new cluster starts long after the others.",
+	steps: func(t *runner.Trial) {
+		t.Configure(1, 2, 3)
+		t.Start(1, 2)
+		t.Pause(detectionTime)
 		t.Start(3)
-		t.Await(3)
+		t.Await(1, 2, 3)
+		t.Write(1, runner.Kept)
 		t.Stop(1)
 	},
 }, {

@@ -38,8 +38,11 @@ func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 		}
 		if _, due := lines.Due(waits, time.Now()); due {
 			args := []any{"peers", peers}
-			if leaderlessCode(m.Status().Raft, m.Links()) == reason.PeersWaiting {
+			switch leaderlessCode(m.Status().Raft, m.Links()) {
+			case reason.PeersWaiting:
 				args = append(args, "next", reason.StartOrRecover("DIR"))
+			case reason.AwaitingFounders:
+				args = append(args, "next", reason.StartFounders)
 			}
 			m.log.Warn(waits, args...)
 		}

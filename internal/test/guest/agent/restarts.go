@@ -45,8 +45,9 @@ func (t *trial) installBesidePeers() *member {
 	for _, peer := range members[1:] {
 		t.must(os.RemoveAll(peer.dir))
 	}
+	t.run("systemctl start --no-block " + memberUnit)
 	t.start(members[1:]...)
-	t.run("systemctl start " + memberUnit)
+	t.awaitActive(memberUnit)
 	return members[1]
 }
 
