@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -21,6 +22,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -43,7 +45,7 @@ func TestStatusComparesEndpoints(t *testing.T) {
 	expectRun(t, "status", cli.ExitUnavailable, a, b, "2 leaders accept writes")
 	expectRun(t, "doctor -o json -- --data-dir "+dir, cli.ExitNo, `"reason":"split-brain"`)
 	expectRun(t, "member replace n1", cli.ExitNo, "Nothing was changed")
-	expectRun(t, "health", 0)
+	expectRun(t, "health", cli.ExitUnavailable, "don't form one cluster")
 
 	t.Setenv("HOLDFAST_ENDPOINTS", startWithUsers(t)+","+startWithUsers(t))
 	expectRun(t, "status", cli.ExitUnavailable, "2 leaders accept writes", "login required")
@@ -197,15 +199,30 @@ func TestEventsPrecedeFindings(t *testing.T) {
 	}
 }
 
+// Two emptied members found no cluster while the member with the last copy is down.
 func TestStatusKeepsTheLastCopy(t *testing.T) {
 	cluster := servertest.Start(t, 3)
 	cluster.Stop(0, 1, 2)
 	if err := errors.Join(os.RemoveAll(cluster.Config(1).DataDir), os.RemoveAll(cluster.Config(2).DataDir)); err != nil {
 		t.Fatal(err)
 	}
-	cluster.Restart(1, 2)
-	out, err := holdfast(t, "status", "--timeout", "1m", "--endpoints", strings.Join(cluster.Endpoints(1, 2), ","))
-	if cli.ExitCode(err) != cli.ExitUnavailable || !strings.Contains(out, "last copy") || !strings.Contains(out, "Diverged histories") || strings.Contains(out, "--set-aside") {
-		t.Errorf("%v:\n%s", err, out)
+	for _, emptied := range []int{1, 2} {
+		config := cluster.Config(emptied)
+		config.LogOutputs = config.DataDir + ".log"
+		member, err := server.Start(config) // Restart would wait until the member serves
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = member.Stop() })
 	}
+	poll.Within(t, poll.Limit, func() error {
+		out, err := holdfast(t, "status", "--endpoints", strings.Join(cluster.Endpoints(1, 2), ","))
+		if cli.ExitCode(err) != cli.ExitUnavailable || strings.Contains(out, "--set-aside") {
+			t.Fatalf("%v:\n%s", err, out)
+		}
+		if !strings.Contains(out, "waiting for n1=") || !strings.Contains(out, "mount its volume") {
+			return fmt.Errorf("the missing founder isn't named:\n%s", out)
+		}
+		return nil
+	})
 }
