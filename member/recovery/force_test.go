@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/raft"
 )
 
 // No peer responds, so the start can rely only on the record and on the disk, which lists n1 at http://n1.

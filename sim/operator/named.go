@@ -51,7 +51,7 @@ var named = []struct{ name, text string }{
 	// Member 5 has heard of commits, which the stopped members 1 and 2 still hold after the reporter is wiped.
 	{"reporter-wiped-data-left", "late members=5: stop 1,2,3; start 5; stop 4; wipe 3,4; start 3,4; refuses 3,4,5; restart 5; refuses 3,4,5; start 1,2; complete all"},
 	// Member 2 is wiped after it has met member 1, and before the first election.
-	{"wiped-before-first-leader", "late: stop all; wipe 1,2; start 1,2 +300ms; wipe 2; refuses 1,2; start 3; serves all"},
+	{"wiped-before-first-leader", "late: stop all; wipe all; start 1,2 +300ms; wipe 2; refuses 1,2; start 3; serves all"},
 	// A removed member connects to empty disks, which then bootstrap a cluster with the same terms and indexes.
 	{"outvoted-by-other-history", "late seed=900350: add 4 +0s; swap 3,4; remove 4; stop all; start 4; start 3; start 1; unmount 1,3"},
 	// The disk of a forced member starts under another name, whose settings have the flag too.
@@ -150,6 +150,8 @@ var named = []struct{ name, text string }{
 	{"empty-log-reverted", "fresh seed=432193914: revert 3 +1150ms; copy 3; revert 3; complete all"},
 	// A repair fetches a snapshot with the same name as the last copy of a fork's writes.
 	{"repair-over-fork", "fresh seed=540003915 tiny: stop 3; stop 2; stop 1; start 1,2,3; revert all; stop 3; wipe 2; wipe 1; revert 1; revert 2 +960ms; revert-wal 1,3; restart 1 +90ms"},
+	// An old superblock records its rejection of a peer that has since rejoined, and now leads.
+	{"old-superblock-rejects-leader", "fresh seed=530010839 wal-dir: restart all +26ms; write; revert-superblock 1,2; copy 3; start 1; start 2; wipe 3; start 3; revert-wal 2,3; overwrite 3"},
 	// Files of an earlier cluster return beside the segments of a later cluster, whose terms and indexes match.
 	{"copy-over-other-lineage", "fresh seed=432190639 wal-dir: revert 2; wipe all +1ms; write; overwrite 2; serves 1,3"},
 	{"superblock-of-other-lineage", "fresh seed=432191274 tiny wal-dir: wipe all; revert-snapshots 3; revert-superblock 3; serves 1,2"},

@@ -49,7 +49,7 @@ func TestNamed(t *testing.T) {
 		"copy-over-other-lineage": {Refounded: true}, "superblock-of-other-lineage": {Refounded: true}, "wal-of-other-lineage": {Refounded: true},
 		"sole-voter-beside-recovered-disk": {Refounded: true}, "repair-from-other-lineage": {Refounded: true},
 		"repair-over-other-lineage": {Refounded: true, Forked: true}, "snapshots-before-lineage": {Refounded: true},
-		"repair-over-fork": {Forked: true}, "repair-without-stamp": {Forked: true},
+		"repair-over-fork": {Forked: true}, "segment-beside-its-spare": {Forked: true},
 		"copy-over-fork": {Forked: true}, "repair-from-fork": {Forked: true},
 	}
 	var r Runner
@@ -65,14 +65,17 @@ func TestNamed(t *testing.T) {
 	}
 }
 
-// Member 1 leads. The two members that start first may form a quorum before the third has started.
+// Member 1 leads. The two members that start first either form a quorum, or notice the revert and wait. In both cases,
+// a recovery from the newest copy must work.
 func TestAllDisksRevertedInEveryOrder(t *testing.T) {
 	t.Parallel()
 	var r Runner
-	for _, copies := range []string{"copy 1; copy 2; copy 3", "copy 2; copy 1; copy 3", "copy 2; copy 3; copy 1"} {
+	for _, order := range [][]any{{1, 2, 3}, {2, 1, 3}, {2, 3, 1}} {
+		copies := fmt.Sprintf("copy %d; copy %d; copy %d", order...)
+		recovery := fmt.Sprintf("stop all; recover %[3]d; set-aside %[1]d,%[2]d; start all; serves all", order...)
 		for _, n := range [][]any{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
-			starts := fmt.Sprintf("start %d; start %d; start %d; serves %[1]d,%[2]d", n...)
-			mustPass(t, &r, mustParse(t, "fresh: "+copies+"; kill all; revert all; "+starts))
+			starts := fmt.Sprintf("start %d; start %d; start %d; ", n...)
+			mustPass(t, &r, mustParse(t, "fresh: "+copies+"; kill all; revert all; "+starts+recovery))
 		}
 	}
 }
