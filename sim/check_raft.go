@@ -58,6 +58,7 @@ func (e *elections) leads(n *Node, term raft.Term) {
 		e.w.count.add(CountLeaderChanges)
 	}
 	e.checkVotes(n, term)
+	e.checkFoundingVotes(n, term)
 	if term > e.newest {
 		e.newest, e.since = term, e.w.now
 	}
@@ -236,6 +237,7 @@ func (ck *nodeChecker) checkWrites(writes []*raft.Persist) {
 		for i := range p.Entries {
 			prev, known := ck.termBefore(p, i)
 			ck.checkMatching(&p.Entries[i], prev, known)
+			ck.checkAwaitsLineage(&p.Entries[i])
 		}
 	}
 }

@@ -235,6 +235,9 @@ func (f *faultPlanner) schedule(kind faultKind) {
 		if faultTable[kind].strike(f) {
 			f.w.count.add(CountFaults)
 			f.w.count.add("fault " + faultTable[kind].name)
+			if !f.w.oracle.founded() {
+				f.w.count.add(countFoundingFaults)
+			}
 		}
 		f.schedule(kind)
 	})
@@ -271,7 +274,7 @@ func (f *faultPlanner) heal() {
 		// Let membership changes finish first, so that the quorum is known.
 		k, r := f.w.plan.Replica, f.w.plan.Raft
 		f.w.runUntil(f.w.now+2*int64(k.RequestTimeoutTicks)*r.TickMicros, nil)
-		if f.settled() {
+		if f.settled() && f.w.oracle.founded() { // a founding needs every member
 			f.breakMinority()
 		}
 	}

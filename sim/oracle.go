@@ -111,6 +111,7 @@ func (o *oracle) commit(n *Node, e *raft.Entry) {
 		o.slow = o.w.now
 	}
 	o.model.Index = uint64(e.Index)
+	o.checkFounding(n, e)
 	switch {
 	case e.Type == raft.EntryConfig:
 		o.configure(n, e)

@@ -151,7 +151,9 @@ func newPlan(o Options) Plan {
 	if o.Nodes != 0 {
 		p.Nodes = o.Nodes
 	}
-	p.Warmup = 1500 * millisecond
+	if !faultsAtFounding(o) {
+		p.Warmup = 1500 * millisecond
+	}
 	p.Chaos = d.Between(56*second, 60*second)
 	if o.Chaos != 0 {
 		p.Chaos = o.Chaos
@@ -191,6 +193,9 @@ func newPlan(o Options) Plan {
 	p.drawPriorities(o)
 	return p
 }
+
+// faultsAtFounding reports whether a random run has no warm-up, so that its faults begin before the first election.
+func faultsAtFounding(o Options) bool { return o.Seed > 20 && o.Seed%5 == 1 && o.Program == nil }
 
 // dropConflicts shortens the links if the leader sends only one entry per round trip. A distant follower could
 // otherwise never catch up with the workload.
