@@ -96,19 +96,28 @@ func TestLostVoteBeforeLastMark(t *testing.T) {
 }
 
 // TestLostBeforeOpen loses the last batch of a segment whose successor has one
-// batch only, the open: its link proves it, and nothing proves the open.
+// batch only, the open: its link proves it, and nothing proves the open. Until
+// the superblock has passed the link, a shorter copy written over the directory
+// leaves the same bytes, so the refusal names no entry to repair.
 func TestLostBeforeOpen(t *testing.T) {
-	m, l := newLastMark(t)
-	first := l.current().seq
-	for i := raft.Index(4); l.current().seq == first; i++ {
-		m.entries = append(m.entries, entry(i, 1, 300))
-		m.at = append(m.at, Pos{first, l.block})
-		appendEntries(t, l, m.entries[i-1:])
+	for _, checkpoint := range []bool{false, true} {
+		m, l := newLastMark(t)
+		first := l.current().seq
+		for i := raft.Index(4); l.current().seq == first; i++ {
+			m.entries = append(m.entries, entry(i, 1, 300))
+			m.at = append(m.at, Pos{first, l.block})
+			appendEntries(t, l, m.entries[i-1:])
+		}
+		lost := len(m.at) - 2 // the last one went into the open
+		var named raft.Index
+		if checkpoint {
+			must(t, l.RunJobs()) // the new segment has requested a checkpoint
+			named = raft.Index(lost + 1)
+		}
+		m.fs.Kill()
+		must(t, m.fs.Zero(m.name, m.at[lost].Offset(), blockBytes))
+		m.refused(t, "the last batch before a link zeroed", named)
 	}
-	m.fs.Kill()
-	lost := len(m.at) - 2 // the last one went into the open
-	must(t, m.fs.Zero(m.name, m.at[lost].Offset(), blockBytes))
-	m.refused(t, "the last batch before a link zeroed", raft.Index(lost+1))
 }
 
 // TestLostBeforeTorn: what proves the lost batch is the header of one that was

@@ -188,3 +188,16 @@ func TestWholeClusterMayBeUnlisted(t *testing.T) {
 		open(table, &Conn{Peer: theirs, Duplex: true})
 	}
 }
+
+// A copy may later run at a URL that this process only advertises, so a dial there must not confirm the copy.
+func TestOnlyDialedURLBecomesHome(t *testing.T) {
+	home, listed := transport.Home{URLs: transport.DigestURLs("http://old:1")}, transport.DigestURLs("http://n1:1")[0]
+	for _, dialed := range []transport.URLDigest{0, listed} {
+		table, peer := tableOf("http", Config{Vouched: true, Home: home}), hello(2, "")
+		peer.Dialed = dialed
+		open(table, &Conn{Peer: peer, Dialed: dialed == 0, Duplex: true})
+		if atHome := table.Home(false).Includes(listed); atHome != (dialed == listed) {
+			t.Errorf("dialed at the listed URL: %t; at home there: %t", dialed == listed, atHome)
+		}
+	}
+}
