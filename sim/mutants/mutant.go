@@ -39,7 +39,7 @@ type edit struct{ file, old, new string }
 
 // mutants is the whole list, by area.
 var mutants = slices.Concat(raftMutants, readMutants, memberMutants, logMutants, lifeMutants, checkpointMutants, addressMutants, operatorMutants, recoveryMutants, secretMutants, snapshotMutants, lateSnapshotMutants, joinerMutants,
-	storeMutants, watchMutants, leaseMutants, diskMutants, mendMutants, historyMutants, lateMutants, creditMutants, shortcutMutants, requestMutants, sequenceMutants, idleMutants, loadMutants, siteMutants, otherMutants)
+	storeMutants, watchMutants, leaseMutants, diskMutants, mendMutants, historyMutants, lateMutants, creditMutants, shortcutMutants, requestMutants, sequenceMutants, foundingMutants, idleMutants, loadMutants, siteMutants, otherMutants)
 
 // area is where the mistake sits: the package of its first edit.
 func (m *mutant) area() string {

@@ -9,6 +9,7 @@ var (
 	noRelation     = edit{"member/recovery/history.go", "commonPast(own, peer), diverged(own, peer)", "true, false"}
 	noConflictHalt = edit{"raft/dispatch.go", "if n.haltOnConflict(m) {", "if false {"}
 	noLineageCheck = edit{"raft/dispatch.go", "if n.otherLineage(m) {", "if false {"}
+	noFounders     = edit{"raft/election.go", " && !n.lacksFounder(&n.ballot):", ":"}
 )
 
 // sequenceMutants each take out the fix of a recovery fault. A named or a random sequence of operator actions must fail.
@@ -57,6 +58,12 @@ var sequenceMutants = []mutant{
 	}, tests: sequenceTests, run: "TestNamed/^force-refused$"},
 	{id: "146c", name: "a forced member keeps its links with the cluster that it has left", edits: []edit{noRelation, noConflictHalt, noLineageCheck},
 		tests: sequenceTests, run: "TestNamed/^forced-member-diverges$"},
+	{id: "146d", name: "a refused --force-new-cluster acts at a later start", edits: []edit{
+		{"member/recovery/force.go", "if s.repeatsRefusal() && ", "if false && "},
+	}, tests: sequenceTests, run: "TestNamed/^force-refused-again$"},
+	{id: "146e", name: "a forced start that drops a voter repeats revisions", edits: []edit{
+		{"member/replica/force_new_cluster.go", "if dropsVoter || ", "if false && dropsVoter || "},
+	}, tests: "./member/recovery", run: "TestInterruptedForceRaisesRevisionOnce"},
 	{id: "147", name: "a member is ready before it votes", edits: []edit{
 		{"raft/lineage.go", " && m.Voter && (m.OldVoter || !c.Joint())", ""},
 	}, tests: sequenceTests, run: "TestNamed/^rolling$"},
@@ -69,20 +76,16 @@ var sequenceMutants = []mutant{
 	{id: "149a", name: "a removed member of another history sets the vote floor", edits: []edit{
 		{"member/recovery/check_peer.go", "listed && own.newcomer()", "listed"},
 	}, tests: sequenceTests, run: "TestNamed/^removed-stranger$"},
-	{id: "149b", name: "empty disks bootstrap a cluster alongside a restored member", edits: []edit{
-		{"raft/election.go", ", n.peerReports.bootstrapHeld && n.log.last() == 0:", ":"},
-	}, tests: sequenceTests, run: "TestNamed/^restored-alone$"},
+	{id: "149b", name: "empty disks bootstrap a cluster alongside a restored member", edits: []edit{noFounders},
+		tests: sequenceTests, run: "TestNamed/^restored-alone$"},
 	{id: "149c", name: "a sole voter ignores a quorum that lists it as a voter that has never served", edits: []edit{
 		{"member/recovery/roster.go", "m.ID != id && !started(m)", "!started(m)"},
 	}, tests: "./member/recovery", run: "TestQuorumStopsOnlyTheSoleVoterThatItLists"},
-	{id: "149d", name: "the first leader of a new cluster continues although a peer has committed entries", edits: []edit{
-		{"raft/peer_reports.go", "if n.role == Leader && n.ConfigAt().Index == 0", "if false && n.ConfigAt().Index == 0"},
-	}, tests: sequenceTests, run: "TestNamed/^founding-overtaken$"},
 	{id: "149e", name: "a member refuses votes because of a history that it heard of but never joined", edits: []edit{
 		{"raft/peer_reports.go", " || w.provisional && n.joined()", ""},
 	}, tests: sequenceTests, run: "TestNamed/^reported-before-joining$"},
 	{id: "149f", name: "an empty member ignores its leader because of a report from a peer that has since been wiped", edits: []edit{
-		{"raft/peer_reports.go", "&& n.hasCurrentReports()", "&& false"},
+		{"raft/peer_reports.go", "if n.founding() {", "if false {"},
 	}, tests: sequenceTests, run: "TestNamed/^reporter-wiped$"},
 	{id: "165", name: "a member on a reverted disk repeats its request IDs", edits: []edit{
 		{"member/replica/request_ids.go", "return nonce >> 9", "return 0"},
