@@ -16,9 +16,15 @@ const countFoundingFaults = "faults before the lineage"
 // founded reports whether a member has applied the cluster's lineage.
 func (o *oracle) founded() bool { return o.config.Lineage.ID != 0 }
 
+// founds reports whether the leader of the given term was elected with an empty log.
+func founds(leader *Node, term raft.Term) bool {
+	first, ok := termAt(raftOf(leader.rep), 1)
+	return ok && first == term
+}
+
 // checkFoundingVotes checks that a leader with an empty log has the durable vote of every founder.
 func (e *elections) checkFoundingVotes(n *Node, term raft.Term) {
-	if first, ok := termAt(raftOf(n.rep), 1); !ok || first != term {
+	if !founds(n, term) {
 		return
 	}
 	for _, m := range n.initial.Members {

@@ -134,7 +134,7 @@ func (ck *nodeChecker) checkRecovered(repaired bool) {
 		// The disk lost the newest write before any later write recorded that it had been synced.
 		// Recovery can't tell that from a torn write (docs/reference/log-format.md, recovery step 6). Only entries
 		// can be lost this way, because terms and votes are written twice.
-		w.count.add("losses that nothing can tell")
+		w.count.add(countLastBatchLost)
 		ck.checkOnlyLastWriteLost()
 		ck.loseDisk()
 		ck.adoptShadow(found)

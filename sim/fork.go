@@ -14,7 +14,27 @@ import (
 // conclusions.
 //
 // An unavoidable fork ends the run, because the other checks assume a single committed log. After an avoidable fork
-// the run continues, and those checks fail.
+// the run continues, and those checks fail. A fork is unavoidable only under one of these limits of
+// docs/lab/safety.md#limits.
+const (
+	limitEmptyFounders = "Empty founders"
+	limitUnseenRevert  = "Unseen revert"
+	limitLastBatch     = "Last batch"
+)
+
+const countLastBatchLost = "losses that nothing can tell"
+
+// revertLimit returns the limit under which a disk of this run has gone back to an earlier state, or "". A wiped disk
+// falls under no such limit, because the configuration names each disk.
+func (w *World) revertLimit() string {
+	switch {
+	case w.restored:
+		return limitUnseenRevert
+	case w.count[countLastBatchLost] > 0:
+		return limitLastBatch
+	}
+	return ""
+}
 
 // lostDisk is what a member's disk held when it was reverted, wiped or set aside.
 type lostDisk struct {
@@ -161,16 +181,21 @@ func (e *elections) endIfElectionForks(leader *Node, term raft.Term) {
 		b, voted := e.ballotFor(leader, term, n, c)
 		return voted && (missing == 0 || e.knownCommit[b] < missing)
 	}
+	limit := w.revertLimit()
+	if founds(leader, term) {
+		limit = limitEmptyFounders
+	}
 	switch rival := w.leader(); {
 	case !w.quorum(c, unaware):
 	case missing != 0 && w.plan.unsynced():
 		w.endWithLostWrites(leader, term, missing)
+	case limit == "":
 	case missing != 0:
-		w.endForked("n%d was elected without the committed entry %d by a quorum with a lost disk, and no member that the voters reached knew the entry to be committed", leader.id, missing)
+		w.endForked("%s: n%d was elected without the committed entry %d by a quorum with a lost disk, and no member that the voters reached knew the entry to be committed", limit, leader.id, missing)
 	case term <= e.newest:
-		w.endForked("n%d was elected in term %d by a quorum that had lost its record of term %d", leader.id, term, e.newest)
+		w.endForked("%s: n%d was elected in term %d by a quorum that had lost its record of term %d", limit, leader.id, term, e.newest)
 	case rival != nil && rival != leader && !holdsEntry(raftOf(leader.rep), endOf(raftOf(rival.rep))):
-		w.endForked("n%d was elected by a quorum with a lost disk, whose acknowledgements the leader n%d still counts", leader.id, rival.id)
+		w.endForked("%s: n%d was elected by a quorum with a lost disk, whose acknowledgements the leader n%d still counts", limit, leader.id, rival.id)
 	}
 }
 
@@ -208,14 +233,15 @@ func (ck *nodeChecker) judgeResponse(m *raft.Message, leader *Node) {
 	if !slices.ContainsFunc(ck.forgotten(), func(d lostDisk) bool { return d.hard.Term > m.Term }) {
 		return
 	}
-	if ck.heardOfCommitAfter(m.Term) {
+	limit := w.revertLimit()
+	if limit == "" || ck.heardOfCommitAfter(m.Term) {
 		return
 	}
 	c := &leader.config0
 	if w.quorum(c, func(o *Node) bool {
 		return o.checker.shadow.hard.Term <= m.Term && o.checker.accepted(c, len(o.checker.disks.lost))
 	}) {
-		w.endForked("n%d follows the deposed leader n%d: its disk has lost the later term, and no member that it reached had committed in that term", ck.n.id, leader.id)
+		w.endForked("%s: n%d follows the deposed leader n%d: its disk has lost the later term, and no member that it reached had committed in that term", limit, ck.n.id, leader.id)
 	}
 }
 

@@ -23,7 +23,7 @@ func TestForkVerdicts(t *testing.T) {
 		{"reverted leader, witness down", reverted, "kill 2", "without the committed entry"},
 		{"reverted leader, witness cut off", reverted, "isolate 2", "without the committed entry"},
 		{"wiped majority, witness reachable", wiped, "", ""},
-		{"wiped majority, witness down", wiped, "kill 1", "without the committed entry 1 "},
+		{"wiped majority, witness down", wiped, "kill 1", ""},
 		{"deposed leader, witness reachable", deposed, "", ""},
 		{"deposed leader, only the witness's Hello arrives", deposed, "loss 2>3 percent 100", ""},
 		{"deposed leader, witness down", deposed, "kill 2", "follows the deposed leader"},
@@ -79,7 +79,7 @@ func TestSoleVoterOnOldCopy(t *testing.T) {
 	}
 }
 
-// The manual states that one reverted disk can lose an acknowledged write (docs/reference/recovery-rules.md). Each case
+// The manual states that one reverted disk can lose an acknowledged write (docs/lab/safety.md#limits). Each case
 // loses the write only if its fault is injected.
 func TestOneRevertedDiskLosesWrite(t *testing.T) {
 	const begin = "seed 1\nexpect leader\ntransfer leader 1\nexpect leader 1\nput x 1\nwait 2s\nclone 3\n"
@@ -132,7 +132,7 @@ func TestForkAfterWitnessIsWiped(t *testing.T) {
 		allWiped = w
 		performAll(t, w, 20*second, Action{Verb: "wipe", Who: byID(3)})
 	})
-	if check != "" || allWiped == nil || allWiped.fork == "" {
+	if check != "" || allWiped == nil || !strings.HasPrefix(allWiped.fork, limitEmptyFounders) {
 		t.Errorf("want an unavoidable fork only after the last wipe; failed check %q", check)
 	}
 }

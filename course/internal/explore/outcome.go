@@ -32,6 +32,7 @@ var sentences = []struct{ check, text string }{
 	{"R12 ", "A member exited as removed although it was not removed."},
 	{"H1 ", "A member destroyed data that may have been the last copy."},
 	{"H2 ", "Two members have conflicting histories."},
+	{"H3 ", "A cluster began without one of its founders, or without its lineage."},
 	{"M", "A member's key-value state is incorrect, or was handled incorrectly."},
 	{"C", "A client received a result that the committed writes can't explain."},
 	{"K", "A lock had two holders."},

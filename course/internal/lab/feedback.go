@@ -41,6 +41,7 @@ var invariantHarms = []harm{
 	{"R12 ", "a member shut down as removed although it still belongs to the cluster"},
 	{"H1 ", "a member discarded what may be the last copy of a committed write"},
 	{"H2 ", "the members' committed histories conflict, so clients get different data from different members"},
+	{"H3 ", "a cluster began without all of its founders or without its lineage, so empty disks can replace the data"},
 	{"M1 ", "a member's store has the wrong content or revision after applying the log, so clients get wrong results"},
 	{"M2 ", "the store returned keys, leases or hashes that differ from those that the writes produce, so clients get wrong results"},
 	{"C1 linearizable", "a request saw an older revision than a client had seen before the request began, so a client read a stale value"},
