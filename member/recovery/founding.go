@@ -66,6 +66,9 @@ func DropUnfounded(fs disk.FS, dir, logDir string, cluster uint64) (dropped bool
 	if !holdsNothing(fs, dir, logDir, cluster) {
 		return false, nil
 	}
+	if err := unbindFolderRecord(fs, dir); err != nil {
+		return false, err
+	}
 	// The move survives a crash as a whole, unlike a deletion of several files.
 	moved, err := replacement{}.begin(fs, slices.Compact([]string{dir, logDir}))
 	if err != nil {

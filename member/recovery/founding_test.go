@@ -111,6 +111,7 @@ func TestShorterListSurvivesEveryCrash(t *testing.T) {
 		if _, err := start(waiting, 3); err != nil {
 			t.Fatal(err)
 		}
+		writeFiles(t, waiting, "/data", `{"id":1,"incarnation":7,"boot":1}`, folderRecord)
 		for k, done := 1, false; !done; k++ {
 			fs := waiting.Clone()
 			fs.SetInjector(disk.StopAt(k))

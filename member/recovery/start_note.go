@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -87,6 +88,16 @@ func (s *starter) noteStart() error {
 		return nil
 	}
 	return err
+}
+
+// unbindFolderRecord removes the disk ID from folderRecord, so that the record is no evidence of a lost WAL.
+func unbindFolderRecord(fs disk.FS, dir string) error {
+	var fields map[string]json.RawMessage
+	if found, _ := LoadNote(fs, path.Join(dir, folderRecord), &fields); !found {
+		return nil // an unreadable record is no evidence either
+	}
+	delete(fields, "incarnation")
+	return SaveNote(fs, path.Join(dir, folderRecord), fields)
 }
 
 // forgetStarts removes the start notes in dir, except the named note.
