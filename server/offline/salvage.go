@@ -17,6 +17,8 @@ type SalvageOptions struct {
 	File string
 	// WithoutLog takes the newest sound snapshot alone: the log is lost as a whole.
 	WithoutLog bool
+	// AcceptLoss proceeds although the member's files disagree.
+	AcceptLoss bool
 }
 
 // SalvageResult says what is in the file that Salvage has made.
@@ -39,6 +41,9 @@ func Salvage(d DataDirs, o SalvageOptions) (SalvageResult, error) {
 		return r, err
 	}
 	r.Recovery, r.Keys = described, found.View().KV.Keys()
+	if r.LaterStart != "" && !o.AcceptLoss {
+		return r, fmt.Errorf("%w: %s", ErrLoss, writesOfOtherFiles)
+	}
 	r.Bytes, err = interchange.Save(o.File, found.View())
 	return r, err
 }

@@ -46,7 +46,7 @@ func (s Startup) warnSecondWAL() {
 	}
 	s.Log.Warn("the data directory holds a second WAL, which is not used; if the member has ever run on that WAL instead, stop the member, and run the command, which saves that WAL's data. "+
 		"Then move super, *.wal and *.spare from the data directory to a new directory, and keep those files",
-		"data-dir", dir, "wal-dir", walDir, "command", "holdfast salvage "+shellPath(dir)+" FILE")
+		"data-dir", dir, "wal-dir", walDir, "command", "holdfast salvage --accept-loss "+shellPath(dir)+" FILE")
 }
 
 func (s Startup) filesDisagree() bool {

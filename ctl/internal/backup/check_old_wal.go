@@ -29,6 +29,6 @@ func writeOtherWAL(w io.Writer, c *offline.DataCheck, dir string) {
              holdfast check %s
            only if that WAL is lost, %s
            to save this data as a snapshot file instead:
-             holdfast salvage %s FILE
+             holdfast salvage --accept-loss %s FILE
 `, memberDirs{c.DataDir, cmp.Or(c.LastWALDir, "WAL-DIR")}.args(""), lost, dir)
 }

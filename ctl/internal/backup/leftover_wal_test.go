@@ -2,6 +2,7 @@ package backup
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -56,7 +57,7 @@ func (m leftoverWAL) expect(flags, warning string, missing bool) {
 		root.SetErr(&stderr)
 		root.SetArgs(strings.Fields(strings.Replace(command, "%s", m.data, 1) + flags))
 		err := root.Execute()
-		if (err != nil) != (missing && command == "check %s") || !strings.Contains(stderr.String(), warning) || warning == "" && stderr.Len() > 0 || strings.Contains(stdout.String(), "newer WAL") != missing {
+		if (err != nil) != (missing && command != "recover --plan %s") || !strings.Contains(stderr.String(), warning) || warning == "" && stderr.Len() > 0 || strings.Contains(fmt.Sprint(&stdout, err), "newer WAL") != missing {
 			m.t.Errorf("%s%s: %v; want the warning %q, and missing writes: %v\n%s%s", command, flags, err, warning, missing, &stderr, &stdout)
 		}
 	}
@@ -92,7 +93,8 @@ func TestCheckAdvisesNoStartOnLeftoverWAL(t *testing.T) {
 func TestRestoreNoticesLeftoverWAL(t *testing.T) {
 	m := newLeftoverWAL(t)
 	file := filepath.Join(t.TempDir(), "old.db")
-	expectRun(t, "salvage "+m.data+" "+file, 0, " 1 key")
+	expectRun(t, "salvage "+m.data+" "+file, cli.ExitData, "add --accept-loss")
+	expectRun(t, "salvage --accept-loss "+m.data+" "+file, 0, " 1 key") // fails if the refusal has left a file
 	restore := func(flags ...string) string {
 		var stderr strings.Builder
 		root := program.Root()

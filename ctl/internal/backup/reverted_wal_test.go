@@ -92,3 +92,17 @@ func TestAdviceForSetAsideSnapshot(t *testing.T) {
 		expectRun(t, advised(t, text, "salvage"), 0, " 2 keys")
 	}
 }
+
+func TestWALOfAnotherHistoryNeedsConsent(t *testing.T) {
+	dirs := revertWAL(t, 1)
+	dirs.wal = newLeftoverWAL(t).wal
+	expectRun(t, "check "+dirs.args(""), cli.ExitData, "its files disagree")
+	salvage := "salvage " + dirs.args("") + " " + filepath.Join(t.TempDir(), "saved.db")
+	expectRun(t, salvage, cli.ExitData, "add --accept-loss")
+	program.ExpectStderr(t, salvage+" --accept-loss", "FILE --without-log")
+}
+
+func TestCheckRefusesTwoDifferentWALs(t *testing.T) {
+	dirs := memberDirs{newLeftoverWAL(t).data, newLeftoverWAL(t).wal}
+	expectRun(t, "check -o json "+dirs.args(""), cli.ExitData, "hold different WALs")
+}

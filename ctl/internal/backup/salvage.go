@@ -38,6 +38,7 @@ with the same history, use the most up-to-date one according to "holdfast recove
 	flags := cmd.Flags()
 	flags.StringVar(&walDir, "wal-dir", "", "the member's --wal-dir, if set")
 	flags.BoolVar(&options.WithoutLog, "without-log", false, "use only the newest valid snapshot, if the whole WAL is lost")
+	flags.BoolVar(&options.AcceptLoss, "accept-loss", false, "proceed even if the member's other files show that the WAL is outdated")
 	flags.StringVarP(&output, "output", "o", "text", "output format: text or json")
 	cmd.MarkFlagsMutuallyExclusive("wal-dir", "without-log")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
@@ -56,10 +57,10 @@ with the same history, use the most up-to-date one according to "holdfast recove
 			return cli.ExitWith(cli.ExitNo, fmt.Errorf("the directory %s doesn't exist; create it, or choose another file", dir))
 		}
 		r, err := offline.Salvage(dirs, options)
-		if err != nil {
-			return walError(err)
-		}
 		warnOfLaterStart(cmd, r.LaterStart)
+		if err != nil {
+			return salvageError(err)
+		}
 		lacks := cmp.Or(strings.Join(r.Missing, "\n  "), "writes that this disk never received; none are known, but a follower or former leader can lack the latest")
 		return p.Print(r, `%ssaved %s to %s: %s, up to revision %d (%d certainly committed)
 the file may lack:
@@ -68,6 +69,13 @@ next: holdfast import %s --data-dir NEW-DIR; see holdfast import --help for a cl
 `, readErrorsText(r.ReadErrors), cli.BytesText(r.Bytes), r.File, cli.Plural(r.Keys, "key"), r.Revision, r.Committed, lacks, cli.Quoted(r.File))
 	})
 	return cmd
+}
+
+func salvageError(err error) error {
+	if errors.Is(err, offline.ErrLoss) {
+		return cli.ExitWith(cli.ExitData, fmt.Errorf("%w; to save this WAL's data all the same, add --accept-loss", err))
+	}
+	return walError(err)
 }
 
 func isMissing(name string) bool {
