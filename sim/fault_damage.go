@@ -26,10 +26,10 @@ func (f *faultPlanner) mayDamage(n *Node) bool {
 }
 
 // withinBudget reports whether the cluster can tolerate damage to the voter n. It is false while a membership change
-// may be in progress.
+// may be in progress, and before the founding, which needs every voter.
 func (f *faultPlanner) withinBudget(n *Node) bool {
 	c := f.w.oracle.config
-	if !f.noChangePending() {
+	if !f.w.oracle.founded() || !f.noChangePending() {
 		return false
 	}
 	voters, damaged := f.countVoters(c)

@@ -19,6 +19,7 @@ func TestRareSeeds(t *testing.T) {
 		{"a scrub heals a disk that is too full for a start", 2601642089},
 		{"the only relay across a firewall is down", 2601643353},
 		{"a reverted disk completes a rejoin again", 2601645141},
+		{"slow founders are damaged before their first election", 610010058},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
