@@ -118,3 +118,26 @@ func TestPowerLossCausesNoDisagreement(t *testing.T) {
 		}
 	}
 }
+
+func TestForceRefusesDisagreeingFiles(t *testing.T) {
+	older := startedOnce(t, committed(foundedLog(7)).store(t, 1))
+	fs := startedOnce(t, older.Clone())
+	copyWAL(t, older, fs, "/data", "super")
+	cfg := repairConfig(fs, 1)
+	cfg.Dir, cfg.LogDir = "/volume", "/data"
+	_, err := Start(newRepairHost(t, nil), Settings{URLs: []string{"http://n1"}, Force: true}, cfg)
+	if !errors.As(err, new(*Disagreement)) || errors.Is(err, errStillWaiting) {
+		t.Fatalf("the start returned %v, want a refusal", err)
+	}
+}
+
+// A killed start leaves its boot number in an unsynced superblock. The next start adds one to that number in
+// member.json, and then the power fails.
+func TestFolderRecordYieldsToStartNote(t *testing.T) {
+	fs := startedOnce(t, committed(foundedLog(7)).store(t, 1))
+	id, _ := wal.Identify(fs, "/data")
+	record := startNote{Incarnation: id.Incarnation, Boot: wal.Boots(fs, "/data") + 2, WALDir: "/data"}
+	if err := errors.Join(SaveNote(fs, "/volume/"+folderRecord, record), CheckFiles(fs, "/volume", "/data")); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -26,16 +26,24 @@ type forceRecord struct {
 	// lacked --force-new-cluster.
 	FailoverIDs []string `json:"failover_ids,omitempty"`
 	WithoutFlag bool     `json:"without_flag,omitempty"`
-	// Refused is true if a forced start was refused because of a quorum, and no start has succeeded since. RefusedID is
-	// the --force-failover-id of the last such start.
-	Refused   bool   `json:"refused,omitempty"`
-	RefusedID string `json:"refused_id,omitempty"`
+	// Refused is true if a forced start was refused because of a quorum, and no start has succeeded since. RefusedIDs lists
+	// the last values of --force-failover-id in such starts.
+	Refused    bool     `json:"refused,omitempty"`
+	RefusedIDs []string `json:"refused_ids,omitempty"`
 
 	unreadable bool
 }
 
-// failoverIDsMax bounds forceRecord.FailoverIDs.
+// failoverIDsMax bounds the lists of a forceRecord.
 const failoverIDsMax = 100
+
+// withFailoverID returns a list of a forceRecord that includes id, unless id is empty.
+func withFailoverID(ids []string, id string) []string {
+	if id == "" || slices.Contains(ids, id) {
+		return ids
+	}
+	return append(ids[max(len(ids)-failoverIDsMax+1, 0):], id)
+}
 
 // loadForceRecord reads forcedFile, which may be missing. An unreadable file counts as a record without fields.
 func loadForceRecord(fs disk.FS, dir string) (r forceRecord, err error) {
@@ -79,13 +87,13 @@ func (s *starter) recordRefusal() error {
 	if r.unreadable {
 		return nil
 	}
-	r.Refused, r.RefusedID = true, s.set.FailoverID
+	r.Refused, r.RefusedIDs = true, withFailoverID(r.RefusedIDs, s.set.FailoverID)
 	return r.save(s.fs, s.cfg.Dir)
 }
 
 // repeatsRefusal reports whether a forced start was refused, and this start brings no new --force-failover-id.
 func (s *starter) repeatsRefusal() bool {
-	return s.lastForce.Refused && (!s.isNewFailover() || s.set.FailoverID == s.lastForce.RefusedID)
+	return s.lastForce.Refused && (!s.isNewFailover() || slices.Contains(s.lastForce.RefusedIDs, s.set.FailoverID))
 }
 
 // forceIsLeftover reports whether the previous start had --force-new-cluster too, and was a start of the same member.
@@ -129,7 +137,7 @@ func (s *starter) listedAsOwner() (listed bool) {
 func (s *starter) recordForce() error {
 	s.logIgnoredForce()
 	r, changed := s.lastForce, s.lastForce.Refused
-	r.Refused, r.RefusedID = false, ""
+	r.Refused, r.RefusedIDs = false, nil
 	switch {
 	case s.leftoverForce:
 	case s.set.Force:
@@ -139,11 +147,8 @@ func (s *starter) recordForce() error {
 		r = forceRecord{FailoverIDs: r.FailoverIDs, WithoutFlag: true}
 		changed = true
 	}
-	if id := s.set.FailoverID; id != "" && !slices.Contains(r.FailoverIDs, id) {
-		r.FailoverIDs = append(r.FailoverIDs[max(len(r.FailoverIDs)-failoverIDsMax+1, 0):], id)
-		changed = true
-	}
-	if !changed {
+	r.FailoverIDs = withFailoverID(r.FailoverIDs, s.set.FailoverID)
+	if !changed && slices.Equal(r.FailoverIDs, s.lastForce.FailoverIDs) {
 		return nil
 	}
 	return r.save(s.fs, s.cfg.Dir)

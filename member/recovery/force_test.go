@@ -123,6 +123,7 @@ func TestRefusedForceStaysRefused(t *testing.T) {
 	for name, starts := range map[string][]start{
 		"flag, then an ID":     {flag, {flag: true, want: "refused"}, {flag: true, want: "refused"}, {flag: true, id: "a", want: "forced"}, {flag: true, id: "a"}},
 		"ID, then a new ID":    {id, {id: "a", want: "refused"}, {flag: true, id: "a", want: "refused"}, {id: "b", want: "forced"}},
+		"two IDs":              {id, {id: "b", quorum: true, want: "refused"}, {id: "a", want: "refused"}, {id: "c", want: "forced"}},
 		"both, then the flag":  {flag, {}, {flag: true, id: "a", quorum: true, want: "refused"}, {flag: true, want: "refused"}},
 		"the flag was removed": {flag, {}, {flag: true, want: "forced"}},
 	} {

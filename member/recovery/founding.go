@@ -24,30 +24,50 @@ const callersTimeout = time.Second
 // listenForCluster keeps a sole founder from creating a cluster if a member with data dials it. Such a founder is the first
 // member of a grown cluster, and has lost its disk. The result then wraps errBootstrapped.
 func (s *starter) listenForCluster() error {
-	stop, err := s.host.Listen(Waiting{Response: Response{Err: ErrNoQuorum}})
-	if err != nil {
+	if err := s.learnPeersFromCallers(); err != nil || len(s.set.Others) == 0 {
 		return err
-	}
-	defer stop()
-	expectsUs := func(h transport.Hello) bool { return h.To == s.cfg.Member && h.Durable.Index > 0 }
-	for began := s.host.Now(); s.host.Now()-began < callersTimeout; {
-		if err := s.host.Sleep(joinPause); err != nil {
-			return err
-		}
-		callers := s.host.Callers()
-		if i := slices.IndexFunc(callers, expectsUs); i >= 0 {
-			s.addOthers(strings.Split(callers[i].URLs, ","))
-			break
-		}
-	}
-	if len(s.set.Others) == 0 {
-		return nil
 	}
 	// The next start must find the cluster even if no peer runs then.
 	if err := s.saveReadmission(readmission{Peers: s.set.Others}); err != nil {
 		return err
 	}
 	return fmt.Errorf("member %v %w", s.cfg.Member, errBootstrapped)
+}
+
+// learnPeersFromCallers waits up to callersTimeout for a peer that expects this member, unless a peer is known or none can exist.
+func (s *starter) learnPeersFromCallers() error {
+	if len(s.set.Others) > 0 || !s.set.MayHavePeers {
+		return nil
+	}
+	stop, err := s.host.Listen(Waiting{Response: Response{Err: ErrNoQuorum}})
+	if err != nil {
+		return err
+	}
+	defer stop()
+	for began := s.host.Now(); s.host.Now()-began < callersTimeout; {
+		if err := s.host.Sleep(joinPause); err != nil {
+			return err
+		}
+		callers := s.host.Callers()
+		if i := slices.IndexFunc(callers, s.expectedBy); i >= 0 {
+			s.addOthers(strings.Split(callers[i].URLs, ","))
+			break
+		}
+	}
+	return nil
+}
+
+// expectedBy reports whether a caller has data, and lists this member by its ID, or by its name and URLs. The ID differs
+// from the one that the flags give if the member was restored or has moved. A URL alone may just have been reused.
+func (s *starter) expectedBy(caller transport.Hello) bool {
+	listsName := func(r Response) bool {
+		own := s.findSelf(r.Members)
+		return own >= 0 && r.Members[own].Name == s.set.Name
+	}
+	if caller.Durable.Index == 0 {
+		return false
+	}
+	return caller.To == s.cfg.Member || slices.ContainsFunc(s.host.Survey(strings.Split(caller.URLs, ",")), listsName)
 }
 
 // DropUnfounded deletes the WAL of a founder that has never received an entry, if that WAL was created for another
@@ -81,8 +101,12 @@ func DropUnfounded(fs disk.FS, dir, logDir string, cluster uint64) (dropped bool
 	return true, err
 }
 
-// holdsNothing reports whether a member has no snapshot, and an intact WAL without entries, of another cluster than the given one.
+// holdsNothing reports whether a member has no snapshot, and only one WAL, which is intact, has no entries, and belongs to
+// another cluster than the given one.
 func holdsNothing(fs disk.FS, dir, logDir string, cluster uint64) bool {
+	if second, err := wal.Exists(fs, dir); dir != logDir && (second || err != nil) {
+		return false
+	}
 	snapshots, err := fs.List(path.Join(dir, replica.SnapshotDir))
 	if len(snapshots) > 0 || err != nil && !errors.Is(err, disk.ErrNotExist) {
 		return false

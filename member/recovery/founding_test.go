@@ -27,6 +27,12 @@ type dialedHost struct {
 	*repairHost
 	now, from time.Duration
 	caller    transport.Hello
+	listed    string // the name under which the caller lists this member's URL
+}
+
+func (h *dialedHost) Survey([]string) []Response {
+	own := ListedMember{ID: uint64(h.caller.To), Name: h.listed, PeerURLs: []string{"http://n1"}}
+	return []Response{{Roster: Roster{Cluster: h.caller.Cluster, Members: []ListedMember{own}}}}
 }
 
 func (h *dialedHost) Now() time.Duration { return h.now }
@@ -50,18 +56,20 @@ func TestSoleFounderListensForItsCluster(t *testing.T) {
 	for name, c := range map[string]struct {
 		from   time.Duration
 		caller transport.Hello
+		listed string
 		founds bool
 	}{
-		"a peer at the end of its pause": {time.Second, transport.Hello{Cluster: 0xc1, To: 1, Durable: withData}, false},
-		"a peer of a restored cluster":   {0, transport.Hello{Cluster: 0xff, To: 1, Durable: withData}, false},
-		"a peer that seeks another ID":   {0, transport.Hello{Cluster: 0xff, To: 7, Durable: withData}, true},
-		"a founder with a longer list":   {0, transport.Hello{Cluster: 0xc2, To: 1}, true},
-		"no peer":                        {time.Hour, transport.Hello{}, true},
+		"a peer at the end of its pause": {time.Second, transport.Hello{Cluster: 0xc1, To: 1, Durable: withData}, "", false},
+		"a peer of a restored cluster":   {0, transport.Hello{Cluster: 0xff, To: 1, Durable: withData}, "", false},
+		"a peer that lists the name":     {0, transport.Hello{Cluster: 0xff, To: 7, Durable: withData}, "n1", false},
+		"a peer that lists only the URL": {0, transport.Hello{Cluster: 0xff, To: 7, Durable: withData}, "n7", true},
+		"a founder with a longer list":   {0, transport.Hello{Cluster: 0xc2, To: 1}, "n1", true},
+		"no peer":                        {time.Hour, transport.Hello{}, "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			fs, set := disk.NewMem(), Settings{URLs: []string{"http://n1"}, MayHavePeers: true}
+			fs, set := disk.NewMem(), Settings{Name: "n1", URLs: []string{"http://n1"}, MayHavePeers: true}
 			c.caller.URLs = "http://n2"
-			host := &dialedHost{repairHost: newRepairHost(t, nil), from: c.from, caller: c.caller}
+			host := &dialedHost{repairHost: newRepairHost(t, nil), from: c.from, caller: c.caller, listed: c.listed}
 			_, err := Start(host, set, founderConfig(fs, 1))
 			if c.founds {
 				if err != nil || host.now > time.Second {
@@ -97,7 +105,9 @@ func startFounder(t *testing.T, cfg replica.Config) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return started.Config.Cluster, started.Replica.Close()
+	opened := started.Replica.Recovered()
+	record := startNote{Incarnation: opened.Incarnation, Boot: opened.Boot}
+	return started.Config.Cluster, errors.Join(SaveNote(cfg.FS, cfg.Dir+"/"+folderRecord, record), started.Replica.Close())
 }
 
 func TestShorterListSurvivesEveryCrash(t *testing.T) {
@@ -111,7 +121,6 @@ func TestShorterListSurvivesEveryCrash(t *testing.T) {
 		if _, err := start(waiting, 3); err != nil {
 			t.Fatal(err)
 		}
-		writeFiles(t, waiting, "/data", `{"id":1,"incarnation":7,"boot":1}`, folderRecord)
 		for k, done := 1, false; !done; k++ {
 			fs := waiting.Clone()
 			fs.SetInjector(disk.StopAt(k))
@@ -143,5 +152,34 @@ func TestWaitingFounderKeepsItsDisk(t *testing.T) {
 	}
 	if dropped, err := DropUnfounded(fs, "/data", "/data", 0xc3); dropped || err != nil {
 		t.Errorf("dropped %t, %v", dropped, err)
+	}
+}
+
+// --wal-dir names the WAL of a cluster that was never founded, while the data directory has the only copy of the data.
+func TestUnfoundedWALSparesTheDataDirectory(t *testing.T) {
+	fs := committed(foundedLog(7)).store(t, 1)
+	cfg := founderConfig(fs, 3)
+	cfg.Dir = "/unfounded"
+	if _, err := startFounder(t, cfg); err != nil {
+		t.Fatal(err)
+	}
+	if dropped, err := DropUnfounded(fs, "/data", "/unfounded", 0xc2); dropped || err != nil {
+		t.Errorf("dropped %t, %v", dropped, err)
+	}
+}
+
+// The member's only start preceded its peers, so neither its flags nor its start note list a peer.
+func TestFirstMemberWithoutWALListensForItsCluster(t *testing.T) {
+	fs := disk.NewMem()
+	cfg := founderConfig(fs, 1)
+	cfg.Dir, cfg.LogDir = "/volume", "/data"
+	if _, err := startFounder(t, cfg); err != nil {
+		t.Fatal(err)
+	}
+	wipeWAL(fs)
+	caller := transport.Hello{Cluster: 0xc1, To: 1, URLs: "http://n2", Durable: raft.EntryID{Index: 9}}
+	host := &dialedHost{repairHost: newRepairHost(t, nil), caller: caller}
+	if _, err := Start(host, Settings{URLs: []string{"http://n1"}, MayHavePeers: true}, cfg); !errors.Is(err, errStillWaiting) {
+		t.Fatalf("the start returned %v, want it to wait for a quorum", err)
 	}
 }

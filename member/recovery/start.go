@@ -94,6 +94,8 @@ func (s *starter) recover() error {
 	asked := s.set.Force && !s.leftoverForce || s.isNewFailover()
 	wiped := errors.Is(err, errBootstrapped)
 	switch {
+	case asked && !wiped && errors.As(err, new(*Disagreement)):
+		return fmt.Errorf("%s: %w", s.forcingFlag(), err)
 	case err != nil && !wiped || !asked:
 	case !wiped && (s.result.HadData || s.result.Rejoined):
 		if err := s.force(); err != nil {
@@ -182,8 +184,8 @@ func (s *starter) identify() error {
 		return s.identifyFromDisk()
 	}
 	switch err := s.checkFiles(); {
-	case err != nil:
-		return err
+	case err != nil: // the last start of a grown cluster's first member may have preceded its peers
+		return cmp.Or(s.learnPeersFromCallers(), err)
 	case s.set.Existing && len(r.Peers) == 0:
 		return s.join()
 	case known && len(s.set.Others) > 0: // readmissionFile exists, so this member already belongs to a cluster

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -55,10 +56,11 @@ func isStartNote(name string) bool {
 // loadStarts returns the records of earlier starts. An unreadable note shows only that there was a start.
 func loadStarts(fs disk.FS, dir, logDir string) (starts []startNote) {
 	names, _ := fs.List(dir) // the start reports this error
-	for _, name := range names {
-		if !isStartNote(name) && name != folderRecord {
-			continue
-		}
+	notes := slices.DeleteFunc(names, func(name string) bool { return !isStartNote(name) })
+	if len(notes) == 0 {
+		notes = []string{folderRecord}
+	}
+	for _, name := range notes {
 		var n startNote
 		if _, err := LoadNote(fs, path.Join(dir, name), &n); err != nil {
 			n = startNote{}

@@ -1,6 +1,7 @@
 package reason
 
 // StartFounders is the next step for [AwaitingFounders].
-const StartFounders = "start the missing members; if they are running, check that this member can reach their peer URLs. " +
+const StartFounders = "start the missing members; if they are running, check that this member can reach their peer URLs, " +
+	"and that each has --initial-cluster-state=new and an empty data directory. " +
 	"If this member had data, stop it and mount its volume. " +
-	"To found a new cluster without the missing members, restart the others with a shorter --initial-cluster"
+	"To found a new cluster without the missing members, stop all others, and start them with a shorter --initial-cluster"
