@@ -7,7 +7,7 @@ import (
 )
 
 func TestTrapShowsWhenAndWhereItSprang(t *testing.T) {
-	const text = "closing off\nput a 1\nat 4 trap 2 error sync in data/N.wal\ntrap 3 error remove in data/super\nat 5 put a 2\nwait 1s\n"
+	const text = "closing off\ncampaign 1\nput a 1\nat 4 trap 2 error sync in data/N.wal\ntrap 3 error remove in data/super\nat 5 put a 2\nwait 1s\n"
 	var trace strings.Builder
 	r := Run(Options{Scenario: mustParse(t, text), Trace: &trace})
 	want := regexp.MustCompile(`^at 5\.0\d* n2: (error at sync data/[0-9a-f]+\.wal in wal\.\S+ < .*replica\..*)$`)

@@ -101,7 +101,7 @@ func TestFullDiskStaysFull(t *testing.T) {
 
 // A removal that was requested during the fault phase may commit while V1 writes through the removed member.
 func TestDiskFaultCheckLeavesRemovedMember(t *testing.T) {
-	w := newWorld(Options{Seed: 2, Nodes: 5})
+	w := newWorld(Options{Seed: 3, Nodes: 5})
 	t.Cleanup(w.close)
 	w.build()
 	if !w.runUntil(20*second, func() bool { return w.now > 3*second && w.successor(w.leader()) != nil }) {

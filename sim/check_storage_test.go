@@ -79,8 +79,8 @@ expect caught-up 3
 `)
 }
 
-// Member 1's log ends with 10@2, which never committed. Member 1 is killed while it resets the log to the snapshot 10@3,
-// and the reset survives. The checks must tell the two logs apart, although both end at index 10.
+// Member 1's log ends with 11@3, which never committed. Member 1 is killed while it resets the log to the snapshot 11@4,
+// and the reset survives. The checks must tell the two logs apart, although both end at index 11.
 func TestResetAtSameIndexIsNoMismatch(t *testing.T) {
 	wantScenarioPasses(t, `
 set Replica.SnapshotLogBytesMin 131072
@@ -91,13 +91,13 @@ transfer leader 1
 expect leader 1
 wait 100ms
 isolate 1
-`+strings.Repeat("send put lost v on 1\nwait 5ms\n", 7)+`
+`+strings.Repeat("send put lost v on 1\nwait 5ms\n", 8)+`
 expect leader 2 3
 `+strings.Repeat("put key x repeat 50000\n", 7)+`
 wait 1s
 reconnect
 expect decides 1 snapshot installed
-expect snapshots 1 10 within 1ms
+expect snapshots 1 11 within 1ms
 killsync 1 1ms sync 1 for 100ms
 expect stopped 1
 expect caught-up 1

@@ -123,7 +123,7 @@ at 3.5 heal`).Film
 
 // TestFilmCorruption checks that marking the corrupted entries doesn't change the run.
 func TestFilmCorruption(t *testing.T) {
-	f := filmText(t, "put x 1\nput x 2\nwait 1s\nput x 3\nrot 2 payload garbage pick 1\ncrash 2 torn\nput x 4\nwait 1s").Film
+	f := filmText(t, "campaign 1\nput x 1\nput x 2\nwait 1s\nput x 3\nrot 2 payload garbage pick 1\ncrash 2 torn\nput x 4\nwait 1s").Film
 	if !slices.ContainsFunc(f.Looks, func(l Look) bool { return l.Node == 2 && len(l.Rotten) > 0 }) {
 		t.Error("no entry is marked")
 	}

@@ -147,7 +147,7 @@ func TestTear(t *testing.T) {
 func TestStorageConditionsFail(t *testing.T) {
 	const before = "nodes 1\nexpect leader\nwatch x as w\nview wal\nput x 1\nsend get x revision 9 as r\nwait 100ms\nexpect "
 	for condition, want := range map[string]string{
-		"wal 1 x torn": `is "proven"`, "sectors 1 x 0": `is "0 7"`, "batch 1 x y": `is "none"`, "syncs 1 1": `is "2"`,
+		"wal 1 x torn": `is "proven"`, "sectors 1 x 0": `is "0 7"`, "batch 1 x y": `is "none"`, "syncs 1 2": `is "1"`,
 		"recovery 1 torn 1-3": `is "clean 1-`, "snapshots 1 3": `is "none"`, "segments 1 none": `is "1-`,
 		"revision 1 3": `is "2"`, "compacted 1 2": `is "none"`, "versions 1 x 2=2": `is "2=1"`,
 		"cancelled w 2": `is "none"`, "history violated": `is "linearizable"`, "order r x": `is "x"`,

@@ -179,7 +179,7 @@ func TestClaims(t *testing.T) {
 		"state 1 leader term 1 commit 3":   "state 1 2 leader",
 		"state 2 3 follower vote 1":        "state 2 3 last 3",
 		"entry 3 term 1 is w on 1 2":       "entry 3 term 1 on 1",
-		"entry 1 term 1 is no-op on 1 2 3": "entry 2 term 1 is no-op on 1 2 3",
+		"entry 2 term 1 is no-op on 1 2 3": "entry 1 term 1 is no-op on 1 2 3",
 		"entry 3 term 1 committed":         "entry 2 term 1 is w committed",
 		"entry 3 term 2 nowhere":           "entry 3 term 2 committed",
 		"read r 1":                         "read r 2",
