@@ -12,22 +12,89 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// TestRollingUpgrade upgrades a cluster of the last release under load, member by member. In each mixed cluster, each
-// member leads in turn, so that both versions replicate to each other and forward requests to each other.
+// TestRollingUpgrade upgrades a cluster of the last release under load, member by member. Both mixed clusters go through
+// the faults of injectFaults.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	cluster := startReleasedCluster(t)
 	lineage := awaitLineage(t, cluster.Members, "")
 	finish := keepWriting(t, cluster, "load")
-	for _, upgraded := range cluster.Members {
-		for _, leader := range cluster.Members {
-			makeLeader(t, cluster, leader)
-			wantEqualHashes(t, cluster.Members, "")
+	for i, upgraded := range cluster.Members {
+		if i > 0 {
+			injectFaults(t, cluster)
 		}
 		restartWith(t, upgraded, serverBinary)
 	}
 	wantEqualHashes(t, cluster.Members, "")
 	wantIntact(t, cluster, lineage, "load", finish())
+}
+
+// TestFoundersOfBothReleases creates a cluster whose members run both releases, and completes the upgrade under load.
+func TestFoundersOfBothReleases(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		released int // this many members, from the first on, run the last release
+		early    int // this many members serve before the others start, as the last release allows
+	}{
+		"one of the last release":             {released: 1},
+		"two of the last release":             {released: 2},
+		"two of the last release start first": {released: 2, early: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cluster := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 3})
+			for _, m := range cluster.Members[:c.released] {
+				m.SetBinary(releasedBinary(t))
+			}
+			for _, m := range cluster.Members[:c.early] {
+				must(t, m.Start())
+			}
+			for _, m := range cluster.Members[:c.early] {
+				awaitPage(t, m.ClientURL+"/readyz", "ok")
+			}
+			cluster.StartAllForTest(t)
+			lineage := awaitLineage(t, cluster.Members, "")
+			finish := keepWriting(t, cluster, "load")
+			wantEqualHashes(t, cluster.Members, "")
+			for _, m := range cluster.Members {
+				makeLeader(t, cluster, m)
+				replaceDisk(t, cluster, m)
+			}
+			for _, m := range cluster.Members[:c.released] {
+				restartWith(t, m, serverBinary)
+			}
+			wantEqualHashes(t, cluster.Members, "")
+			wantIntact(t, cluster, lineage, "load", finish())
+		})
+	}
+}
+
+// injectFaults lets each member lead in turn, so that both releases replicate and forward requests to each other. Each
+// leader is killed, and later loses its disk. Finally, all members are killed at once.
+func injectFaults(t *testing.T, cluster *proc.Cluster) {
+	t.Helper()
+	for _, m := range cluster.Members {
+		makeLeader(t, cluster, m)
+		wantEqualHashes(t, cluster.Members, "")
+		must(t, m.Kill())
+		start(t, m)
+		makeLeader(t, cluster, m)
+		replaceDisk(t, cluster, m)
+	}
+	must(t, cluster.KillAll())
+	cluster.StartAllForTest(t)
+	wantEqualHashes(t, cluster.Members, "")
+}
+
+// replaceDisk kills a member, and starts the member on an empty disk. It returns when the member has led again, which
+// proves that the member has its vote back.
+func replaceDisk(t *testing.T, cluster *proc.Cluster, m *proc.Member) {
+	t.Helper()
+	must(t, m.Kill())
+	must(t, m.Wipe())
+	start(t, m)
+	makeLeader(t, cluster, m)
+	wantEqualHashes(t, cluster.Members, "")
 }
 
 // makeLeader asks every member to transfer the leadership, because only the leader accepts the request.
