@@ -183,3 +183,32 @@ func TestFirstMemberWithoutWALListensForItsCluster(t *testing.T) {
 		t.Fatalf("the start returned %v, want it to wait for a quorum", err)
 	}
 }
+
+// The other founders wait for a member whose data was set aside, so that member must not wait for their quorum.
+func TestFounderTakesPartAfterItsDataIsSetAside(t *testing.T) {
+	founder := func(founders raft.NodeID) disk.FS {
+		fs := disk.NewMem()
+		if _, err := startFounder(t, founderConfig(fs, founders)); err != nil {
+			t.Fatal(err)
+		}
+		return fs
+	}
+	for name, c := range map[string]struct {
+		fs   disk.FS
+		want error
+	}{
+		"started alone":             {founder(1), nil},
+		"awaits the other founders": {founder(3), nil},
+		"has shared data":           {committed(foundedLog(7)).store(t, 1), errStillWaiting},
+	} {
+		_, err := Replace(c.fs, "/data")
+		if err = errors.Join(err, unbindFolderRecord(c.fs, "/data")); err != nil { // as holdfast recover does
+			t.Fatal(err)
+		}
+		host := &dialedHost{repairHost: newRepairHost(t, nil), from: time.Hour}
+		set := Settings{URLs: []string{"http://n1"}, Others: []string{"http://n2", "http://n3"}}
+		if _, err := Start(host, set, founderConfig(c.fs, 3)); !errors.Is(err, c.want) {
+			t.Errorf("%s: the start returned %v, want %v", name, err, c.want)
+		}
+	}
+}

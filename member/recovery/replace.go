@@ -30,7 +30,7 @@ const (
 type replacement struct {
 	Number int  `json:"number"` // names the directory under replacedDir that receives the old data
 	Moved  bool `json:"moved"`  // all old data has been moved, so any remaining data is new
-	Empty  bool `json:"empty"`  // there is no new data; the member will wait to rejoin its cluster
+	Empty  bool `json:"empty"`  // there is no new data, and the member will wait to rejoin its cluster
 	// Peers is set if the old data was superseded by a cluster with a different history (see supersededFile). It
 	// holds the peer URLs of that cluster, which this member must join.
 	Peers []string `json:"peers,omitempty"`
@@ -51,7 +51,15 @@ func Replace(fs disk.FS, dirs ...string) (old []string, err error) {
 	if _, err := LoadNote(fs, path.Join(dirs[0], supersededFile), &other); err != nil {
 		return nil, err
 	}
-	return replacement{Empty: len(prepared) == 0, Peers: other.Peers}.begin(fs, dirs)
+	rejoins := len(prepared) == 0 && (len(other.Peers) > 0 || !sharesNothing(fs, dirs[0], dirs[len(dirs)-1]))
+	return replacement{Empty: rejoins, Peers: other.Peers}.begin(fs, dirs)
+}
+
+// sharesNothing reports whether a member was started alone, or still awaits the other founders. Without its data, such a
+// member is new. If it waited to rejoin, the founders that list it would wait for it forever.
+func sharesNothing(fs disk.FS, dir, logDir string) bool {
+	known, _ := wal.LastKnown(fs, logDir)
+	return len(known.Members) == 1 || len(known.Members) > 1 && holdsNothing(fs, dir, logDir, 0)
 }
 
 // begin chooses the directory for the old data, saves r in replacementFile so that the replacement survives a crash,
@@ -110,7 +118,7 @@ func CompleteReplacement(fs disk.FS, dirs ...string) error {
 }
 
 // updateReadmission updates readmissionFile, which records a pending rejoin, after the data has been replaced.
-// Without new data, it writes the file, so that the member waits to rejoin its cluster. With new data, it removes the
+// If r.Empty is set, it writes the file, so that the member waits to rejoin its cluster. Otherwise it removes the
 // file, so that the next start doesn't move the new data aside to complete a rejoin that began with the old data.
 func (r replacement) updateReadmission(fs disk.FS, dir string) error {
 	if r.Empty {
