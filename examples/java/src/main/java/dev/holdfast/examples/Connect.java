@@ -76,19 +76,6 @@ final class Connect {
     return builder.build();
   }
 
-  /** Gives each write a deadline, after which gRPC doesn't send it. A write can wait while a connection is being made. */
-  private static final class WriteDeadline implements ClientInterceptor {
-    private static final Set<String> WRITES = Set.of("Put", "DeleteRange", "Txn");
-
-    @Override
-    public <Q, R> ClientCall<Q, R> interceptCall(MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
-      if (WRITES.contains(method.getBareMethodName())) {
-        options = options.withDeadlineAfter(WRITE.toMillis(), TimeUnit.MILLISECONDS);
-      }
-      return next.newCall(method, options);
-    }
-  }
-
   static ByteSequence bytes(String text) {
     return ByteSequence.from(text, StandardCharsets.UTF_8);
   }
@@ -101,6 +88,19 @@ final class Connect {
       throw e.getCause() instanceof Exception cause ? cause : e;
     } finally {
       answer.cancel(true);
+    }
+  }
+
+  /** Gives each write a deadline, after which gRPC doesn't send it. A write can wait while a connection is being made. */
+  private static final class WriteDeadline implements ClientInterceptor {
+    private static final Set<String> WRITES = Set.of("Put", "DeleteRange", "Txn");
+
+    @Override
+    public <Q, R> ClientCall<Q, R> interceptCall(MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+      if (WRITES.contains(method.getBareMethodName())) {
+        options = options.withDeadlineAfter(WRITE.toMillis(), TimeUnit.MILLISECONDS);
+      }
+      return next.newCall(method, options);
     }
   }
 
