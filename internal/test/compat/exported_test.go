@@ -18,7 +18,7 @@ const module = "github.com/holdfast-db/holdfast"
 // of the removed names.
 var intendedChanges = map[string]string{
 	"mvcc": "(*Store).BytesInUse (*View).BytesInUse",
-	"raft": "Boot PeerReport.LacksPriorities PeerReport.ReadsUnsynced",
+	"raft": "Boot (*Node).HoldFounding PeerReport.LacksPriorities PeerReport.ReadsLineage PeerReport.ReadsUnsynced PeerReport.Resumed",
 	"server": `Config TLS
 		CheckGates CheckURLs ClusterID GateHelp MachineAddress MemberID NewMemberID TickMS
 		ArchivePoint CheckData DamagedPlace DataCheck DataDirs DataMends DataNeedsCluster DataNeedsOperator DataStarts

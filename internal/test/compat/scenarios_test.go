@@ -30,17 +30,21 @@ func TestScenariosOfReleases(t *testing.T) {
 				scenario, err := sim.ParseScenario(string(text))
 				must(t, err)
 				current, _ := os.ReadFile(filepath.Join(scenarioDir, filepath.Base(file))) // the file may be gone
-				if scenario.Clients == 0 && !bytes.Equal(text, current) {
-					play(t, scenario)
+				if scenario.Clients != 0 || bytes.Equal(text, current) {
+					return
 				}
+				if successor, err := sim.ParseScenario(string(current)); err == nil && len(current) > 0 {
+					scenario.Seed = successor.Seed
+				}
+				play(t, scenario)
 			})
 		}
 	}
 }
 
-// play requires a scenario to pass with its own seed or one of the next seeds. A seed gives the
-// same schedule only within one build, and some expectations depend on the schedule. A violated
-// invariant fails with any seed.
+// play requires a scenario to pass with its seed or one of the next seeds. A seed gives the same
+// schedule only within one build, and some expectations depend on the schedule, so the caller
+// takes the seed from the file's successor. A violated invariant fails with any seed.
 func play(t *testing.T, scenario *sim.Scenario) {
 	for range 20 {
 		failure := sim.Run(sim.Options{Scenario: scenario}).Failure
