@@ -11,6 +11,10 @@ import (
 
 const scenarioDir = "../../../sim/scenarios"
 
+// oneSchedule names the scenario whose claims follow a single schedule to the microsecond, from the first election on.
+// The founding rules have changed that election, so the released versions can only be checked for violated invariants.
+const oneSchedule = "election.txt"
+
 // TestScenariosOfReleases parses the scenario files that each release shipped, and plays those
 // without background clients. The others take seconds each; package sim plays their successors,
 // and every file that is still unchanged.
@@ -31,6 +35,10 @@ func TestScenariosOfReleases(t *testing.T) {
 				must(t, err)
 				current, _ := os.ReadFile(filepath.Join(scenarioDir, filepath.Base(file))) // the file may be gone
 				if scenario.Clients != 0 || bytes.Equal(text, current) {
+					return
+				}
+				if filepath.Base(file) == oneSchedule {
+					wantNoViolation(t, scenario)
 					return
 				}
 				if successor, err := sim.ParseScenario(string(current)); err == nil && len(current) > 0 {
@@ -58,6 +66,12 @@ func play(t *testing.T, scenario *sim.Scenario) {
 		scenario.Seed++
 	}
 	t.Fail()
+}
+
+func wantNoViolation(t *testing.T, scenario *sim.Scenario) {
+	if failure := sim.Run(sim.Options{Scenario: scenario}).Failure; failure != nil && failure.Check != "scenario" {
+		t.Error(failure)
+	}
 }
 
 // TestWriteScenarios stores the scenario files of this checkout.
