@@ -41,6 +41,9 @@ the new cluster has fewer members, or if FILE has an alarm. It leaves no file be
 		if err := errors.Join(cfg.Check(), checkCertificates(cfg.ClientTLS), checkCertificates(cfg.PeerTLS)); err != nil {
 			return cli.ExitWith(cli.ExitConfig, err)
 		}
+		if err := checkOwnDataDir(cfg); err != nil { // first, because the rehearsal would advise --allow-missing-writes
+			return err
+		}
 		got, err := rehearseImport(cmd, cfg, file, f.options)
 		if err != nil {
 			return importError(err)
@@ -82,14 +85,19 @@ func checkCertificates(t server.TLS) error {
 	return err
 }
 
+func checkOwnDataDir(cfg server.Config) error {
+	dir := cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name))
+	if _, err := os.Stat(filepath.Join(dir, "member", "snap", "db")); err == nil {
+		return fmt.Errorf("%s is etcd's data directory, which etcd still uses during the import: give Holdfast another --data-dir", dir)
+	}
+	return nil
+}
+
 func (f *snapshotFlags) machineProblems(cfg server.Config, file string, got offline.Imported) (problems []error) {
 	if got.Voters < got.FormerVoters && !f.options.AllowFewerMembers {
 		problems = append(problems, fmt.Errorf("etcd has %d voting members, but these settings describe a cluster of %d: list every member in --initial-cluster, or add --allow-fewer-members", got.FormerVoters, got.Voters))
 	}
 	dir := cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name))
-	if _, err := os.Stat(filepath.Join(dir, "member", "snap", "db")); err == nil {
-		problems = append(problems, fmt.Errorf("%s is etcd's data directory, which etcd still uses during the import: give Holdfast another --data-dir", dir))
-	}
 	if segments, _ := filepath.Glob(filepath.Join(cfg.WALDir, "*-*.wal")); cfg.WALDir != "" && len(segments) > 0 {
 		problems = append(problems, fmt.Errorf("%s holds etcd's WAL: give Holdfast another --wal-dir", cfg.WALDir))
 	}
