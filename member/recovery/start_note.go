@@ -92,6 +92,14 @@ func (s *starter) noteStart() error {
 	return err
 }
 
+// Close closes the replica. A duplicate process takes its start back in the WAL, so Close then removes the start's note.
+func (s *Started) Close() (err error) {
+	if s.Replica.StartTakenBack() {
+		err = forgetStarts(s.Config.FS, s.Config.Dir, "")
+	}
+	return errors.Join(err, s.Replica.Close())
+}
+
 // unbindFolderRecord removes the disk ID from folderRecord, so that the record is no evidence of a lost WAL.
 func unbindFolderRecord(fs disk.FS, dir string) error {
 	var fields map[string]json.RawMessage

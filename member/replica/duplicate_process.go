@@ -34,3 +34,6 @@ func (l *Log) exitDuplicate(ev copiedEvent, out *Output) {
 		l.wal.TakeBackStart()
 	}
 }
+
+// StartTakenBack reports whether the WAL no longer counts this start. Call it only after the actors have stopped.
+func (r *Replica) StartTakenBack() bool { return r.Log.wal.StartTakenBack() }

@@ -34,6 +34,7 @@ type Member struct {
 	auth      *authState
 	audit     *audit
 	replica   *replica.Replica // set by Open
+	close     func() error     // set by Open
 	driver    *driver          // set by Open
 	published published
 	activity  *activity.Registry
@@ -74,7 +75,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	if err != nil {
 		return err
 	}
-	m.replica = started.Replica
+	m.replica, m.close = started.Replica, started.Close
 	// Raft has taken over the log entries that were read from the WAL. Drop this second reference, so that they
 	// can be freed.
 	m.replica.Recovered().Tail = nil
@@ -153,4 +154,4 @@ func (m *Member) Halt() {
 }
 
 // Close closes the WAL cleanly.
-func (m *Member) Close() error { return m.replica.Close() }
+func (m *Member) Close() error { return m.close() }
