@@ -34,6 +34,7 @@ func newFolderMember(t *testing.T, separateWAL bool) *folderMember {
 	cfg := DefaultConfig()
 	cfg.Name, cfg.DataDir, cfg.Logger = "n1", t.TempDir(), slog.New(slog.DiscardHandler)
 	cfg.InitialAdvertisePeerURLs = freeURL(t)
+	cfg.Seams.NewPorts = true
 	cfg.WALDir = cfg.DataDir
 	if separateWAL {
 		cfg.WALDir = t.TempDir()

@@ -289,4 +289,8 @@ func TestCallsWithoutQuorum(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	stream, info := &silentStream{ctx: as("root")}, &grpc.StreamServerInfo{FullMethod: pb.Maintenance_Snapshot_FullMethodName}
+	if err := NewGuard(follower).Stream(nil, stream, info, func(any, grpc.ServerStream) error { return nil }); err != nil {
+		t.Errorf("a snapshot, which may rescue the last copy: %v", err)
+	}
 }

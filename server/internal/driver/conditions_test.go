@@ -20,6 +20,7 @@ func TestLeaderlessCode(t *testing.T) {
 		t.Errorf("without a configuration: %s", got)
 	}
 	st.Config.Config.Members = make([]raft.Member, 3)
+	st.Last = 1
 	for want, link := range map[reason.Code]tcp.PeerStats{
 		reason.PeersUnreachable: down,
 		reason.NoLeader:         {Connected: true, LastError: untrusted.Error()},
@@ -31,5 +32,9 @@ func TestLeaderlessCode(t *testing.T) {
 		if got := leaderlessCode(st, []tcp.PeerStats{down, link}); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
+	}
+	st.Last = 0
+	if got := leaderlessCode(st, []tcp.PeerStats{down}); got != reason.AwaitingFounders {
+		t.Errorf("before the first entry: %s", got)
 	}
 }

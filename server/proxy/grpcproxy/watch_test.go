@@ -163,6 +163,17 @@ func TestWatchInNamespace(t *testing.T) {
 	w.expect("PUT k=1", "PUT k=2 was k=1")
 }
 
+func TestWatchFromTheCompactedRevision(t *testing.T) {
+	_, through, direct := startBehindProxy(t)
+	ctx := testContext(t)
+	must(direct.Put(ctx, "k", "old"))(t)
+	deleted := must(direct.Delete(ctx, "k"))(t).Header.Revision
+	must(direct.Compact(ctx, deleted))(t)
+	if r := <-through.Watch(ctx, "k", clientv3.WithRev(deleted)); len(r.Events) != 1 || r.Events[0].Type != clientv3.EventTypeDelete {
+		t.Errorf("%+v", r)
+	}
+}
+
 // TestCompactedWatchIsCancelled: the client learns the first revision that still exists.
 func TestCompactedWatchIsCancelled(t *testing.T) {
 	_, through, direct := startBehindProxy(t)

@@ -1,0 +1,141 @@
+package e2e
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+)
+
+// expectStatus waits until holdfast status says the text about a member.
+func (o drill) expectStatus(m *proc.Member, text string) {
+	o.t.Helper()
+	poll.Until(o.t, text+" in the status of "+m.Name, func() bool {
+		out, _ := holdfast(o.t, "status", "--endpoints", m.ClientURL) // fails while the member waits
+		return strings.Contains(out, text)
+	})
+}
+
+// listOf returns the flag that lists these members.
+func listOf(members ...*proc.Member) string {
+	var list []string
+	for _, m := range members {
+		list = append(list, m.Name+"="+m.PeerURL)
+	}
+	return "--initial-cluster=" + strings.Join(list, ",")
+}
+
+func TestFoundersFollowAShorterList(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		remaining int
+		args      []string
+	}{
+		"two remain":    {2, nil},
+		"one remains":   {1, nil},
+		"WAL directory": {2, []string{"--wal-dir=wal"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := drill{t}
+			c := must(proc.New(proc.Options{Binary: serverBinary, Dir: t.TempDir(), Members: 3, Args: tt.args}))(t)
+			t.Cleanup(func() { o.do(c.KillAll()) })
+			first, absent := c.Members[0], c.Members[2]
+			o.do(first.Start(), c.Members[1].Start())
+			missing := "waiting for " + absent.Name + "=" + absent.PeerURL
+			o.expectLogged(first, missing)
+			o.expectStatus(first, missing)
+			o.do(c.Members[1].Kill())
+
+			remaining := c.Members[:tt.remaining]
+			for _, m := range remaining[1:] {
+				o.do(m.Start(listOf(remaining...))) // beside a founder that still has the longer list
+			}
+			o.do(first.Kill(), first.Start(listOf(remaining...)))
+			o.put(first, "founded")
+			o.do(first.Stop(poll.Limit), first.Start()) // the list no longer matters
+			o.expect(first, "founded")
+		})
+	}
+}
+
+// grow adds members to a cluster, and waits until they serve.
+func (o drill) grow(c *proc.Cluster, size int) {
+	o.t.Helper()
+	cli := connect(o.t, c.Members[0].ClientURL)
+	for len(c.Members) < size {
+		m := must(c.Join())(o.t)
+		poll.Until(o.t, "the addition of "+m.Name, func() bool {
+			_, err := cli.MemberAdd(patient(o.t), []string{m.PeerURL}) // refused until the members have been connected for a while
+			return err == nil
+		})
+		o.do(m.Restart(patient(o.t)))
+	}
+	catchUp(o.t, c.Members...)
+}
+
+// The first member of a grown cluster lists only itself, and learns of the cluster from the peers that dial it.
+func TestEmptiedFirstMemberRejoins(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 1)
+	first := c.Members[0]
+	o.put(first, "real")
+	o.grow(c, 3)
+	o.do(first.Kill(), first.Wipe(), first.Start())
+	o.expect(first, "real")
+}
+
+func TestEmptiedFirstMemberOfTwoWaitsForRecover(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 1)
+	o.put(c.Members[0], "real")
+	o.grow(c, 2)
+	first, second := c.Members[0], c.Members[1]
+	o.put(second, "on both disks")
+	o.do(first.Kill(), first.Wipe(), first.Start())
+	o.expectLogged(first, "holdfast recover")
+	o.expectStatus(first, "holdfast recover")
+	o.do(c.KillAll())
+	o.run("recover", second.DataDir)
+	o.do(second.Restart(patient(t)), first.Start())
+	o.expect(first, "on both disks")
+}
+
+func TestMovedFilesCompleteAQuorum(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 3)
+	moved := c.Members[2]
+	catchUp(t, c.Members...)
+	o.do(c.Members[0].Kill())
+	o.put(moved, "before")
+	o.do(moved.Stop(poll.Limit))
+	o.do(os.CopyFS(moved.DataDir+".volume", os.DirFS(moved.DataDir)))
+	o.remount(moved)
+	o.expect(moved, "before")
+	o.put(moved, "after")
+}
+
+// A member advertises its future URL while it runs at the old URL. A copy at the new URL lacks the later writes.
+func TestCopyAtAdvertisedURLDoesNotCount(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 3)
+	behind, original := c.Members[1], c.Members[2]
+	copied := must(c.Join())(t)
+	moved := []string{"--name=" + original.Name, "--initial-advertise-peer-urls=" + copied.PeerURL}
+	o.do(original.Stop(poll.Limit), original.Restart(patient(t), moved...))
+	catchUp(t, c.Members[:3]...)
+	cli := connect(t, original.ClientURL)
+	id := must(cli.Status(patient(t), original.ClientURL))(t).Header.MemberId
+	must(cli.MemberUpdate(patient(t), id, []string{copied.PeerURL}))(t)
+	catchUp(t, c.Members[:3]...)
+	o.do(behind.Stop(poll.Limit))
+	o.put(original, "copied")
+	o.do(original.Pause())
+	copyDir(t, original.DataDir, copied.DataDir)
+	o.do(original.Resume())
+	o.put(original, "acknowledged")
+	o.do(c.KillAll(), behind.Start(), copied.Start(moved...))
+	o.expectLogged(copied, "--vouch-peer-url")
+}
