@@ -201,7 +201,7 @@ func TestExplanationsOfSeeds(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			o := Options{Seed: seed, Nodes: 3 + int(seed%3), Chaos: second, Film: true}
-			o.FilmFrom = planOf(o).Warmup + 200*millisecond
+			o.FilmFrom = max(planOf(o).Warmup, foundedAt(t, o)) + 200*millisecond
 			o.FilmTo = o.FilmFrom + second
 			if seen := checkExplanations(t, func() Options { return o }); seen["Committed:"] == 0 {
 				t.Errorf("no committed entry was explained: %v", seen)
@@ -274,4 +274,19 @@ func TestExplanationRulesCiteCode(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// foundedAt returns when a run commits its first entry, µs. On a lossy network, that can be after the warm-up.
+func foundedAt(t *testing.T, o Options) int64 {
+	var trace strings.Builder
+	o.Film, o.Trace = false, &trace
+	Run(o)
+	for line := range strings.Lines(trace.String()) {
+		var seconds float64
+		if _, err := fmt.Sscan(line, &seconds); err == nil && strings.Contains(line, "committed up to") {
+			return int64(seconds * float64(second))
+		}
+	}
+	t.Fatal("the run commits no entry")
+	return 0
 }

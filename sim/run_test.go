@@ -46,7 +46,9 @@ func TestSeeds(t *testing.T) {
 				if r.Failure != nil {
 					t.Fatalf("%s%s%v\nreplay: holdfast sim --seed %d --trace seed-%d.txt", r.Plan, strings.Join(r.Recent, ""), r.Failure, seed, seed)
 				}
-				if ops, faults := r.Count[CountOps], r.Count[CountFaults]; r.Fork == "" && (r.Count[CountBeyond] == 0 && ops < opsMin || faults < faultsMin) {
+				beyond := r.Count[CountBeyond] > 0
+				noTarget := beyond && planOf(Options{Seed: seed}).Nodes == 1 // no fault can strike a sole member that damage keeps down
+				if ops, faults := r.Count[CountOps], r.Count[CountFaults]; r.Fork == "" && (!beyond && ops < opsMin || !noTarget && faults < faultsMin) {
 					t.Errorf("%d operations, %d faults; want at least %d and %d", ops, faults, opsMin, faultsMin)
 				}
 				mu.Lock()

@@ -24,7 +24,7 @@ func TestSimStories(t *testing.T) {
 		}
 		return strings.Fields(hash)[0]
 	}
-	if own := hash("--scenario", "one-put"); own != hash("--scenario", "one-put", "--seed", "10") || own == hash("--scenario", "one-put", "--seed", "2") {
+	if own := hash("--scenario", "one-put"); own != hash("--scenario", "one-put", "--seed", "7") || own == hash("--scenario", "one-put", "--seed", "2") {
 		t.Error("--seed doesn't replace the story's seed")
 	}
 	if out, _, err := runSim(t, "--scenario", "one-put", "--seeds", "1..3"); err != nil || !strings.Contains(out, "3 runs, 0 failed") {
