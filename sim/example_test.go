@@ -26,6 +26,7 @@ nodes 3
 seed 1
 cause campaign 1
 expect leader 1
+put x 1
 crash 1
 expect leader not 1 within 2s
 start 1

@@ -15,7 +15,7 @@ func TestMemberWipedBeforeItServedRejoins(t *testing.T) {
 # The connections open first.
 wait 1ms
 campaign 1
-expect frame 3>1 RequestPreVoteReply
+expect frame 3>1 RequestVoteReply
 isolate 3
 expect leader 1
 put x 1

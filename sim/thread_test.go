@@ -65,7 +65,7 @@ func TestEachSyncCostsTime(t *testing.T) {
 
 // TestEverySyncBlocks: no sync of a running member completes without having blocked.
 func TestEverySyncBlocks(t *testing.T) {
-	w := worldAfter(t, "clients 4\nset Replica.SegmentBytes 16384\nset Replica.SnapshotLogBytesMin 4096\nset Replica.CatchUpEntries 0\nset Load.ThinkMean 5000\nexpect leader\nisolate 3\nwait 3s")
+	w := worldAfter(t, "clients 4\nset Replica.SegmentBytes 16384\nset Replica.SnapshotLogBytesMin 4096\nset Replica.CatchUpEntries 0\nset Load.ThinkMean 5000\nexpect leader\nput x 1\nisolate 3\nwait 3s")
 	missing := []string{".wal", "super", ".tmp", ".part", dataDir, dataDir + "/snap"}
 	for _, n := range w.nodes {
 		began := map[uint64]int64{}

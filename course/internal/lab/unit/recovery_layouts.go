@@ -46,6 +46,9 @@ func (l layout) damage(start, i int, how string, harm func(batch)) {
 		if s == start {
 			damaged, index = batches[i], first+raft.Index(i)
 		}
+		if s == start && i+1 < count && batches[i+1].file != damaged.file {
+			f.checkpoint() // until then, the loss of a segment's last batch looks like a shorter copy of that segment
+		}
 	}
 	harm(damaged)
 	situation := fmt.Sprintf("in a WAL with %d entries in several segments, the batch with entry %d %s", f.last, index, how)
