@@ -26,4 +26,10 @@ var differences = []difference{{
 }, {
 	`holdfast config show`, `^out cors: "\*"`, `^out cors: ""`,
 	"With the old default, any web page could read and delete the keys.",
+}, {
+	`/wrapper-elsewhere/holdfast health$`, `^exit 0$`, `^exit 69$`,
+	"Like status, health checks every endpoint. The release passed for two clusters, so a rolling restart counted a stranger as healthy.",
+}, {
+	`holdfast sim stories figure-8`, `^out seed \d+$`, `^out seed \d+$`,
+	"A seed gives the same schedule only within one build, and the lesson needs its schedule.",
 }}
