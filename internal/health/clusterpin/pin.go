@@ -51,6 +51,8 @@ type Pin struct {
 	Verify func(ctx context.Context, address string) error
 	// Former is the ID from an earlier run, or "". It is the first ID if any endpoint still reports it.
 	Former string
+	// Lifetime is optional. Its end stops the questions that run in the background.
+	Lifetime context.Context
 
 	deciding sync.Mutex // held during a survey
 
@@ -127,7 +129,7 @@ func (p *Pin) judge(ctx context.Context, address string, patience time.Duration)
 		return err
 	}
 	if all := p.Endpoints(); len(all) == 1 && Address(all[0]) == address {
-		go p.observe(context.WithoutCancel(ctx), address)
+		go p.observe(cmp.Or(p.Lifetime, context.WithoutCancel(ctx)), address)
 		return nil
 	}
 	id, err := p.await(ctx, address, patience)
@@ -151,7 +153,9 @@ func (p *Pin) observe(ctx context.Context, address string) {
 		return
 	}
 	defer p.observing.Unlock()
-	time.Sleep(observeDelay)
+	if !ctxtime.Sleep(ctx, observeDelay) {
+		return
+	}
 	id, err := p.await(ctx, address, handshakePatience)
 	if err != nil {
 		return

@@ -323,7 +323,9 @@ func TestCheckWaitsForItsConnection(t *testing.T) {
 	first, second := startStubMember(t), startStubMember(t)
 	config := &Config{Endpoints: []string{first.endpoint}, Log: slog.New(slog.DiscardHandler)}
 	plaintext := func() *tls.Config { return nil }
-	client := must(dialMembers(config, plaintext, steering.NewMonitor(config.Log), newPin(config, plaintext)))(t)
+	pin := newPin(config, plaintext)
+	pin.Lifetime = t.Context()
+	client := must(dialMembers(config, plaintext, steering.NewMonitor(config.Log), pin))(t)
 	defer client.Close()
 	ctx := testContext(t)
 	conn := client.ActiveConnection()

@@ -106,6 +106,7 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 // open connects to the members, creates the servers and starts serving.
 func (p *Proxy) open(secure bool) (err error) {
 	pin := newPin(&p.config, p.membersTLS)
+	pin.Lifetime = p.ctx
 	if p.client, err = dialMembers(&p.config, p.membersTLS, p.monitor, pin); err != nil {
 		return err
 	}

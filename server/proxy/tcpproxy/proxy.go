@@ -57,7 +57,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	closed := context.AfterFunc(ctx, func() { p.Listener.Close() })
 	defer closed()
-	p.pin = &clusterpin.Pin{Endpoints: func() []string { return addresses }, Verify: p.VerifyEndpoint}
+	p.pin = &clusterpin.Pin{Endpoints: func() []string { return addresses }, Verify: p.VerifyEndpoint, Lifetime: ctx}
 	p.pin.Report = func(message string) { p.Log.Warn(message) }
 	p.followHealth(ctx)
 	err := p.accept(ctx)
