@@ -308,7 +308,7 @@ func TestTable(t *testing.T) {
 
 // TestShow: what Show prints reads back as the same configuration.
 func TestShow(t *testing.T) {
-	s, err := parse(t, "--name 1.50 --quota-backend-bytes -1 --log-outputs stdout,f", "ETCD_DATA_DIR=#x:", "initial-cluster-token: \"a\\\"b\"\nmetrics: extensive\n")
+	s, err := parse(t, "--name 1.50 --quota-backend-bytes -1 --log-outputs stdout,f", "ETCD_DATA_DIR=#/x:", "initial-cluster-token: \"a\\\"b\"\nmetrics: extensive\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -324,7 +324,7 @@ func TestShow(t *testing.T) {
 		same(t, again.Config, s.Config)
 	}
 	for line, origin := range map[string]string{
-		`name: "1.50"`: "flag", `data-dir: "#x:"`: "env ETCD_DATA_DIR", "election-timeout: 1000": "default", `metrics: "extensive"`: "file " + s.File,
+		`name: "1.50"`: "flag", `data-dir: "#/x:"`: "env ETCD_DATA_DIR", "election-timeout: 1000": "default", `metrics: "extensive"`: "file " + s.File,
 	} {
 		if want := fmt.Sprintf("%-60s # %s\n", line, origin); !strings.Contains(origins.String(), want) {
 			t.Errorf("no line %q in\n%s", want, origins.String())
