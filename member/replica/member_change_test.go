@@ -236,6 +236,22 @@ func TestPromotionOfStoppedLearnerKeepsQuorum(t *testing.T) {
 	}
 }
 
+func TestPromotionWaitsForEntriesInFlight(t *testing.T) {
+	c := newCluster(t, 1, strictReconfig)
+	l, learner := c.leader(), c.join()
+	if r := l.ask(changeMember(MemberChange{Op: AddMember, ID: learner.id, URLs: []string{"http://new"}, Learner: true, LearnersMax: 1})); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+	learner.startEmpty()
+	c.tick(30)
+	c.cutOff(learner)
+	l.mustPut("k", "v") // one entry of a short log
+	c.deliver = nil
+	if r := l.ask(changeMember(MemberChange{Op: PromoteMember, ID: learner.id})); r.Err != nil {
+		t.Error(r.Err)
+	}
+}
+
 // A frame that arrives twice changes the members once, and is answered well.
 func TestRepeatedMemberChangeIsAnsweredOnce(t *testing.T) {
 	c := newCluster(t, 3, nil)

@@ -118,6 +118,10 @@ func (c *Core) tryConfig(r *Request) error {
 	}
 	change.Context = context
 	_, err := c.node.ProposeConfig(change)
+	// A learner's response can itself cause an entry, such as the record of its disk, which is over 10% of a short log.
+	if errors.Is(err, raft.ErrLearnerNotCaughtUp) && r.polledAt != 0 && c.now < r.polledAt+uint64(c.cfg.ElectionTicks) {
+		return errVotersAwaited
+	}
 	if errors.Is(err, raft.ErrLearnerNotCaughtUp) && r.Kind == ChangeMember {
 		return ErrLearnerNotReady
 	}
