@@ -136,7 +136,7 @@ func (p *process) end(how ending) {
 	w := p.w
 	if how == shutdown && p.Started != nil && !p.tripped {
 		p.saveHome(true)
-		if err := p.Replica.Close(); err != nil && !p.tripped {
+		if err := p.Started.Close(); err != nil && !p.tripped {
 			w.fail(crashed, "%v cannot close its WAL: %v", p, err)
 		}
 	}
