@@ -164,3 +164,27 @@ func TestCopyOverOtherSideOfFork(t *testing.T) {
 		}
 	}
 }
+
+// The power fails while Open replaces a nearly empty segment, and tears only the header of the new segment's first
+// batch. The superblock's position is then in the replaced segment, to which the next Open must not link.
+func TestTornReplacementKeepsChain(t *testing.T) {
+	fs := writeLog(t, testID, 3, 3, 5000)
+	super := path.Join(testDir, superName)
+	size, err := fs.SizeOf(super)
+	must(t, err)
+	before, err := fs.Peek(super, 0, size)
+	must(t, err)
+	reopen := func(salt uint64) (newest uint64) {
+		o := testOptions(fs)
+		o.Salt = counter(salt)
+		l, _ := mustOpen(t, o)
+		wantEntries(t, l, entries(1, 3, 1, 5000))
+		fs.Kill()
+		return l.current().seq
+	}
+	replacement := path.Join(testDir, segmentName(reopen(100)))
+	must(t, fs.Poke(super, 0, before))
+	must(t, fs.FlipBit(replacement, 8*blockBytes))
+	reopen(200)
+	reopen(300)
+}

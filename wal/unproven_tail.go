@@ -35,6 +35,9 @@ func (r *replay) chooseBase(seg *segmentInfo, batches []scannedBatch) {
 	if seg.missing || seg.open == nil || seg.seq <= r.super.start {
 		return
 	}
+	if r.proven.Seq < seg.seq {
+		r.base = seg.link // the superblock's position may be in a segment that seg has replaced
+	}
 	var used uint32
 	for i, sb := range batches {
 		if sb.h == nil && i == len(batches)-1 {
