@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Raft founds a cluster only with the vote of every founder (raft.Config.Lineages). This file has the two cases in which
+// Raft founds a cluster only with the vote of every founder (raft.Config.Lineages). This file has the cases in which
 // the list of founders is outdated: the cluster has grown since, or a founder will never start.
 
 // callersTimeout is the longest pause between two dials of a running peer.
@@ -68,6 +68,28 @@ func (s *starter) expectedBy(caller transport.Hello) bool {
 		return false
 	}
 	return caller.To == s.cfg.Member || slices.ContainsFunc(s.host.Survey(strings.Split(caller.URLs, ",")), listsName)
+}
+
+// checkSoleVoter returns an error if this disk makes its member the only voter, but a listed peer has committed entries that
+// the disk lacks. The disk is then a copy from before the cluster grew, and would serve before any peer could refuse it.
+func (s *starter) checkSoleVoter() error {
+	alone := func(c raft.Configuration) bool {
+		return c.Quorum(func(id raft.NodeID) bool { return id == s.cfg.Member })
+	}
+	known, _ := wal.LastKnown(s.fs, s.cfg.LogDir)
+	if len(s.set.Others) == 0 || !alone(known) {
+		return nil
+	}
+	for i, r := range s.host.Survey(s.set.Others) {
+		if r.History == nil || r.History.Lineage == 0 {
+			continue
+		}
+		st, err := s.storedStatus() // the superblock may lag behind the WAL; replica.Open reports an error
+		if own := st.Config.Config; err == nil && alone(own) && own.Lineage.ID == r.History.Lineage && st.Last < r.History.Commit.Index {
+			return fmt.Errorf("%w: %s has committed entry %d, but %s ends at entry %d", replica.ErrForgotten, s.set.Others[i], r.History.Commit.Index, s.cfg.Dir, st.Last)
+		}
+	}
+	return nil
 }
 
 // DropUnfounded deletes the WAL of a founder that has never received an entry, if that WAL was created for another

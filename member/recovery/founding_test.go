@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -208,6 +209,26 @@ func TestFounderTakesPartAfterItsDataIsSetAside(t *testing.T) {
 		host := &dialedHost{repairHost: newRepairHost(t, nil), from: time.Hour}
 		set := Settings{URLs: []string{"http://n1"}, Others: []string{"http://n2", "http://n3"}}
 		if _, err := Start(host, set, founderConfig(c.fs, 3)); !errors.Is(err, c.want) {
+			t.Errorf("%s: the start returned %v, want %v", name, err, c.want)
+		}
+	}
+}
+
+// The disk is a copy from the time when its member was the only voter.
+func TestSoleVoterAsksListedPeers(t *testing.T) {
+	alone := boundConfig(7, raft.Lineage{ID: 7, Index: 1})
+	alone.Members = alone.Members[:1]
+	log := testLog{}.add(configEntry(1, alone), 5)
+	grown := slices.Clone(log).add(configEntry(1, boundConfig(7, alone.Lineage)), 10)
+	for name, c := range map[string]struct {
+		peer storedMember
+		want error
+	}{
+		"a peer with later commits": {committed(grown), errStillWaiting},
+		"a peer of another lineage": {committed(foundedLog(8)), nil},
+	} {
+		fs := startedOnce(t, committed(log).store(t, 1))
+		if _, err := startOnVolumes(newRepairHost(t, []storedMember{c.peer}), fs, "http://n2"); !errors.Is(err, c.want) {
 			t.Errorf("%s: the start returned %v, want %v", name, err, c.want)
 		}
 	}

@@ -113,6 +113,9 @@ func (s *starter) recover() error {
 		if errors.Is(err, wal.ErrFailed) {
 			return err // a sync may have failed while the WAL was closed, and a repair would sync that file again
 		}
+		if err := s.learnPeersFromCallers(); err != nil { // a grown cluster's first member may know none
+			return err
+		}
 		if len(s.set.Others) > 0 {
 			err = s.repairOrRejoin(err)
 		} else {
@@ -138,6 +141,9 @@ func (s *starter) recover() error {
 func (s *starter) open() error {
 	if s.result.HadData {
 		if err := s.checkFiles(); err != nil {
+			return err
+		}
+		if err := s.checkSoleVoter(); err != nil {
 			return err
 		}
 	}
@@ -184,8 +190,8 @@ func (s *starter) identify() error {
 		return s.identifyFromDisk()
 	}
 	switch err := s.checkFiles(); {
-	case err != nil: // the last start of a grown cluster's first member may have preceded its peers
-		return cmp.Or(s.learnPeersFromCallers(), err)
+	case err != nil:
+		return err
 	case s.set.Existing && len(r.Peers) == 0:
 		return s.join()
 	case known && len(s.set.Others) > 0: // readmissionFile exists, so this member already belongs to a cluster
