@@ -6,7 +6,7 @@
 # Configure the member with environment variables (ETCD_NAME, …) or with flags after the image name; "holdfast serve --help"
 # lists them. Other holdfast commands also go after the image name: docker run holdfast version.
 
-FROM golang:1.26 AS source
+FROM golang:1.27 AS source
 WORKDIR /source
 COPY go.mod go.sum ./
 RUN go mod download

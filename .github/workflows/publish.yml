@@ -27,7 +27,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: make manual
       - uses: actions/upload-pages-artifact@v5
@@ -48,7 +48,7 @@ jobs:
           fetch-depth: 0 # the packages are built in a clone, and take their version from the tag
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: go test -C internal/packaging ./...
       - run: make package

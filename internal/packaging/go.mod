@@ -1,6 +1,6 @@
 module github.com/holdfast-db/holdfast/internal/packaging
 
-go 1.26.4
+go 1.27.0
 
 require (
 	github.com/CycloneDX/cyclonedx-go v0.12.0

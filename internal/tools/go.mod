@@ -1,6 +1,6 @@
 module github.com/holdfast-db/holdfast/internal/tools
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/grpc-ecosystem/grpc-gateway/v2/protoc-gen-grpc-gateway

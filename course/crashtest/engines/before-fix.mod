@@ -1,6 +1,6 @@
 module github.com/holdfast-db/holdfast/course/crashtest/engines
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/holdfast-db/holdfast => ../../..
 

@@ -32,7 +32,7 @@ func parseJSON(text string) (*yaml.Node, error) {
 
 func explainJSON(text string, syntax *json.SyntaxError) error {
 	offset := max(int(syntax.Offset)-1, 0)
-	for offset > 0 && !utf8.RuneStart(text[offset]) { // Go 1.26 reports a character's first byte, and Go 1.27 its last
+	for offset > 0 && !utf8.RuneStart(text[offset]) { // the offset is that of a character's last byte
 		offset--
 	}
 	r, _ := utf8.DecodeRuneInString(text[offset:])

@@ -155,7 +155,7 @@ func TestBrokenNamesAreFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("go.mod", "module example.com/m\n\ngo 1.26\n")
+	write("go.mod", "module example.com/m\n\ngo 1.27\n")
 	write("one/one.go", releasedOne)
 	write("two/two.go", releasedTwo)
 	full, released := filepath.Join(dir, "full.zip"), filepath.Join(dir, "released.zip")

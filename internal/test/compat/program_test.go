@@ -23,8 +23,8 @@ func TestProgramOfOthers(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"main.go": string(source),
-		"go.mod":  "module example.com/program\n\ngo 1.26.0\n",
-		"go.work": fmt.Sprintf("go 1.26.0\n\nuse (\n\t.\n\t%q\n)\n", root),
+		"go.mod":  "module example.com/program\n\ngo 1.27.0\n",
+		"go.work": fmt.Sprintf("go 1.27.0\n\nuse (\n\t.\n\t%q\n)\n", root),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)

@@ -1,6 +1,6 @@
 module github.com/holdfast-db/holdfast/internal/test/deploy
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/prometheus/prometheus v0.316.0 // indirect

@@ -18,8 +18,8 @@ func TestPolicyProgram(t *testing.T) {
 	program := regexp.MustCompile("(?ms)^```go\r?\n(.*?)^```").FindStringSubmatch(readPage(t, "docs/lab/batching.md"))
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(program[1]), 0o644))
-	must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module paced\n\ngo 1.26.0\n"), 0o644))
-	must(t, os.WriteFile(filepath.Join(dir, "go.work"), fmt.Appendf(nil, "go 1.26.0\n\nuse (\n\t.\n\t%q\n)\n", checkout), 0o644))
+	must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module paced\n\ngo 1.27.0\n"), 0o644))
+	must(t, os.WriteFile(filepath.Join(dir, "go.work"), fmt.Appendf(nil, "go 1.27.0\n\nuse (\n\t.\n\t%q\n)\n", checkout), 0o644))
 	must(t, os.WriteFile(filepath.Join(dir, "put.txt"), []byte("expect leader\nput x 1\n"), 0o644))
 	run := func(name, args string) string {
 		cmd := exec.Command(name, strings.Fields(args)...)

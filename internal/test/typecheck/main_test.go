@@ -10,7 +10,7 @@ import (
 func TestFindsWhatOnlyOnePlatformRejects(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":     "module m\n\ngo 1.26\n",
+		"go.mod":     "module m\n\ngo 1.27\n",
 		"m.go":       "package m\n\nfunc quota() int { return 2 << 30 }\n\nfunc lock() { flock() }\n",
 		"m_linux.go": "package m\n\nfunc flock() {}\n",
 	} {

@@ -1,7 +1,7 @@
 // Only what lies under server may import server/internal/rpc, so that is where the path says this module is.
 module github.com/holdfast-db/holdfast/server/internal/rpc/interop
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/summerwind/h2spec/cmd/h2spec
@@ -38,8 +38,8 @@ require (
 	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect
 	golang.org/x/text v0.45.0 // indirect
-	google.golang.org/genproto/googleapis/api v0.0.0-20261214173527-5f09e1c32006 // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20261208174415-ec42e8b014cb // indirect
+	google.golang.org/genproto/googleapis/api v0.0.0-20261221170044-6871568f69e5 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20261214173527-5f09e1c32006 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 	gopkg.in/natefinch/lumberjack.v2 v2.2.1 // indirect
 )
