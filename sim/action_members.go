@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // memberVerbs are an operator's requests to the leader.
@@ -296,8 +297,8 @@ func doStandAlone(w *World, a *Action) bool {
 	if n == nil || n.life == 0 || n.force == forceAsked || !w.survives(n) {
 		return false
 	}
-	if w.plan.bySite && n.forcedURL != "" {
-		return false // a trap may fail the start without the flag, below
+	if n.forcedURL != "" && (w.plan.bySite || n.recordedAsSoleVoter()) {
+		return false // the start without the flag, below, must finish at once: a trap may fail it, and a sole voter asks its peers
 	}
 	w.changeAskedAt = w.now
 	for _, o := range w.nodes {
@@ -319,6 +320,12 @@ func doStandAlone(w *World, a *Action) bool {
 	n.force = forceAsked
 	n.start()
 	return true
+}
+
+// recordedAsSoleVoter reports whether the member's superblock lists no other voter.
+func (n *Node) recordedAsSoleVoter() bool {
+	config, _ := wal.LastKnown(n.fs.Clone(), dataDir)
+	return config.Quorum(func(id raft.NodeID) bool { return id == n.id })
 }
 
 // forceFlag is the state of a member's --force-new-cluster.
