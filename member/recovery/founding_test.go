@@ -202,7 +202,7 @@ func TestFounderTakesPartAfterItsDataIsSetAside(t *testing.T) {
 		"awaits the other founders": {founder(3), nil},
 		"has shared data":           {committed(foundedLog(7)).store(t, 1), errStillWaiting},
 	} {
-		_, err := Replace(c.fs, "/data")
+		_, err := SetAside(c.fs, "/data")
 		if err = errors.Join(err, unbindFolderRecord(c.fs, "/data")); err != nil { // as holdfast recover does
 			t.Fatal(err)
 		}

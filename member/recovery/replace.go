@@ -51,15 +51,23 @@ func Replace(fs disk.FS, dirs ...string) (old []string, err error) {
 	if _, err := LoadNote(fs, path.Join(dirs[0], supersededFile), &other); err != nil {
 		return nil, err
 	}
-	rejoins := len(prepared) == 0 && (len(other.Peers) > 0 || !sharesNothing(fs, dirs[0], dirs[len(dirs)-1]))
-	return replacement{Empty: rejoins, Peers: other.Peers}.begin(fs, dirs)
+	return replacement{Empty: len(prepared) == 0, Peers: other.Peers}.begin(fs, dirs)
 }
 
-// sharesNothing reports whether a member was started alone, or still awaits the other founders. Without its data, such a
-// member is new. If it waited to rejoin, the founders that list it would wait for it forever.
-func sharesNothing(fs disk.FS, dir, logDir string) bool {
-	known, _ := wal.LastKnown(fs, logDir)
-	return len(known.Members) == 1 || len(known.Members) > 1 && holdsNothing(fs, dir, logDir, 0)
+// SetAside is [Replace] without new data. The member then waits to rejoin its cluster, unless it was started alone or still
+// awaited the other founders. Such a member is new: if it waited, the founders that list it would wait for it forever.
+func SetAside(fs disk.FS, dirs ...string) (old []string, err error) {
+	dir, logDir := dirs[0], dirs[len(dirs)-1]
+	known, _ := wal.LastKnown(fs, logDir) // a member with an unreadable disk rejoins
+	isNew := len(known.Members) == 1 || len(known.Members) > 1 && holdsNothing(fs, dir, logDir, 0)
+	if old, err = Replace(fs, dirs...); err != nil || !isNew {
+		return old, err
+	}
+	var note readmission
+	if _, err := LoadNote(fs, path.Join(dir, readmissionFile), &note); err != nil || len(note.Peers) > 0 {
+		return old, err
+	}
+	return old, DropNote(fs, path.Join(dir, readmissionFile))
 }
 
 // begin chooses the directory for the old data, saves r in replacementFile so that the replacement survives a crash,

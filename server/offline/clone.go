@@ -54,7 +54,7 @@ func (s Startup) Clone(fs disk.FS, dirs DataDirs, found *replica.Salvaged, set r
 	if err := replica.Restore(c, found.Content()); err != nil {
 		return errors.Join(fmt.Errorf("--force-new-cluster: write the clone: %w", err), recovery.DropPrepared(fs, dirs.list()...))
 	}
-	old, err := dirs.replace(fs)
+	old, err := dirs.replace(fs, recovery.Replace)
 	if err != nil {
 		return fmt.Errorf("--force-new-cluster: install the clone: %w", err)
 	}

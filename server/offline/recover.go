@@ -110,7 +110,7 @@ func Recover(d DataDirs, o RecoverOptions) (r Recovery, err error) {
 			return errors.Join(err, recovery.DropPrepared(fs, d.list()...)) // the disk may be full
 		}
 		r.NewCluster, r.NewRevision, r.RevisionMin = settings.Hex(c.Cluster), found.Revision, max(found.Revision, floor)
-		r.OldData, err = d.replace(fs)
+		r.OldData, err = d.replace(fs, recovery.Replace)
 		return err
 	})
 	return r, err
@@ -123,20 +123,20 @@ func SetDataAside(d DataDirs) (old []string, err error) {
 		if err := recovery.DropPrepared(fs, d.list()...); err != nil {
 			return err
 		}
-		old, err = d.replace(fs)
+		old, err = d.replace(fs, recovery.SetAside)
 		return err
 	})
 	return old, err
 }
 
-// replace installs the prepared data, if any. The operator's command overrides a removal of the
+// replace runs recovery.Replace or recovery.SetAside. The operator's command overrides a removal of the
 // member folder, also if a crash interrupts the command.
-func (d DataDirs) replace(fs disk.FS) (old []string, err error) {
+func (d DataDirs) replace(fs disk.FS, move func(disk.FS, ...string) ([]string, error)) (old []string, err error) {
 	folder := d.folder(fs)
 	if err := folder.Mark(0); err != nil {
 		return nil, errors.Join(err, recovery.DropPrepared(fs, d.list()...))
 	}
-	if old, err = recovery.Replace(fs, d.list()...); err != nil {
+	if old, err = move(fs, d.list()...); err != nil {
 		return old, err
 	}
 	return old, folder.Mark(0)

@@ -78,7 +78,7 @@ func (m *machine) restore() {
 		return
 	}
 	m.listed, m.existing, m.force = firstN(w.sequence.members), false, false
-	m.replaceData(func(c replica.Config) (*entry, error) {
+	m.replaceData(recovery.Replace, func(c replica.Config) (*entry, error) {
 		c.Cluster, c.Initial.Lineage.Origin = c.Cluster|0xb0000, raft.Restored
 		return w.backup, replica.Restore(c, w.backupContent())
 	})
@@ -97,7 +97,7 @@ func (w *world) backupContent() *state.Import {
 
 // recoverCluster runs `holdfast recover`.
 func (m *machine) recoverCluster() {
-	m.replaceData(func(c replica.Config) (*entry, error) {
+	m.replaceData(recovery.Replace, func(c replica.Config) (*entry, error) {
 		found, err := replica.Salvage(c.FS, dataDir, m.w.logDir())
 		if err != nil {
 			return nil, err
@@ -109,7 +109,7 @@ func (m *machine) recoverCluster() {
 
 // setAside runs `holdfast recover --set-aside`.
 func (m *machine) setAside() {
-	m.replaceData(func(replica.Config) (*entry, error) { return nil, nil })
+	m.replaceData(recovery.SetAside, func(replica.Config) (*entry, error) { return nil, nil })
 }
 
 // setAsideKilled kills `holdfast recover --set-aside` after it has moved one segment. The next start must finish the move.
@@ -124,7 +124,7 @@ func (m *machine) setAsideKilled() {
 
 // replaceData swaps in the data that prepare builds from the log that it returns. These commands
 // keep the old data, so the last-copy check covers them.
-func (m *machine) replaceData(prepare func(replica.Config) (*entry, error)) {
+func (m *machine) replaceData(move func(disk.FS, ...string) ([]string, error), prepare func(replica.Config) (*entry, error)) {
 	m.halt(shutdown)
 	w, v, c := m.w, m.volume, m.config()
 	c.Dir, c.LogDir = recovery.Prepared(c.Dir), recovery.Prepared(c.LogDir)
@@ -135,7 +135,7 @@ func (m *machine) replaceData(prepare func(replica.Config) (*entry, error)) {
 		w.must(recovery.DropPrepared(v.fs, dirs...))
 		return
 	}
-	_, err = recovery.Replace(v.fs, dirs...)
+	_, err = move(v.fs, dirs...)
 	w.must(err)
 	v.unread, v.sawForce, w.wiped = true, false, true
 	if source != nil {
