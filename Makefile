@@ -98,7 +98,7 @@ etcd-tools: ## build etcd, etcdctl, etcdutl and benchmark 3.7.5 into bin/
 explore-site: ## build the explorer as a static site and as one file: bin/explore, bin/explore.html
 	$(GO) run ./course/internal/explore/site -out $(BIN)/explore
 
-manual: explore-site ## build the manual as a site with search and the explorer: bin/manual/index.html (needs Python 3.11 and npm)
+manual: explore-site ## build the manual as a site with search and the explorer: bin/manual/index.html (needs Python 3.15 and npm)
 	$(GO) run -C internal/packaging ./site -checkout '$(CURDIR)' -bin '$(abspath $(BIN))'
 
 clean: ## remove bin/

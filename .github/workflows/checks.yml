@@ -25,6 +25,7 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
+      - uses: ./.github/actions/languages
       - run: .ci/run
 
   # These jobs don't block a merge, because no result on their platforms is known yet.
@@ -62,6 +63,7 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
+      - uses: ./.github/actions/languages
       - name: Install the checks' tools
         run: |
           sudo apt-get update

@@ -29,6 +29,7 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
+      - uses: ./.github/actions/languages
       - run: make manual
       - uses: actions/upload-pages-artifact@v5
         with:

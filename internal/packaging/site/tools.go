@@ -49,7 +49,7 @@ func generate(tools, project string) error {
 	programs := filepath.Join(tools, "python", "bin")
 	if _, err := os.Stat(filepath.Join(programs, "pip")); err != nil {
 		if err := run(tools, "python3", "-m", "venv", "python"); err != nil {
-			return fmt.Errorf("the generator needs Python 3.11 or later, with the module venv: %w", err)
+			return fmt.Errorf("the generator needs Python 3.15 or later, with the module venv: %w", err)
 		}
 	}
 	if err := run(tools, filepath.Join(programs, "pip"), "install", "--quiet", "--disable-pip-version-check", "--requirement", "requirements.txt"); err != nil {
