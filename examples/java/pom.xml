@@ -19,6 +19,12 @@
       <artifactId>jetcd-core</artifactId>
       <version>0.8.7</version>
     </dependency>
+    <!-- jetcd brings protobuf 3.25, whose use of sun.misc.Unsafe makes Java print warnings. -->
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+      <version>4.37.1</version>
+    </dependency>
     <!-- jetcd logs through slf4j; the examples print what matters themselves. -->
     <dependency>
       <groupId>org.slf4j</groupId>
