@@ -1,7 +1,5 @@
 """Connects your Client and Machine to the grader, as SPECIFICATION.md describes. You need not change this file."""
 
-from __future__ import annotations
-
 import base64
 import collections
 import json

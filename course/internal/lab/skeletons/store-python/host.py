@@ -1,13 +1,12 @@
 """Connects your Store to the grader, as SPECIFICATION.md describes. You need not change this file."""
 
-from __future__ import annotations
-
 import binascii
 import errno
 import json
 import sys
 import traceback
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 
 class StoreError(Exception):

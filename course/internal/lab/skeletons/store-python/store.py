@@ -1,7 +1,5 @@
 """Your storage engine. HANDOUT.md describes the stages, and host.py has the methods of Disk and File."""
 
-from __future__ import annotations
-
 from host import Compacted, Disk, Future, StoreError, serve
 
 

@@ -5,12 +5,10 @@ which part of the stream is valid, so a commit takes two syncs, and recovery nev
 live records to the end of the stream.
 """
 
-from __future__ import annotations
-
 import struct
 import zlib
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 from host import Compacted, Disk, File, Future, StoreError, serve
 

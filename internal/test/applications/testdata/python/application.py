@@ -9,7 +9,6 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 import etcd3
 import grpc
@@ -17,13 +16,12 @@ from etcd3.exceptions import ConnectionFailedError, ConnectionTimeoutError
 
 TTL, ATTEMPT, WORK_INTERVAL = 30, 5, 1  # seconds
 PASSWORD, CERTIFICATES = sys.argv[1:]
-T = TypeVar("T")
 
 finish = threading.Event()
 output = threading.Lock()
 
 
-def repeat(request: Callable[[], T]) -> T:
+def repeat[T](request: Callable[[], T]) -> T:
     """Sends an idempotent request until its outcome is known, as the manual's examples do."""
     while True:
         try:
