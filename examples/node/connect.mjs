@@ -3,7 +3,14 @@
 // A request has three outcomes: done, refused, and unclear. Unclear means that the member or the leader failed after the
 // request was sent: it may have been done. retry() repeats such a request, so it must do no harm when it is done twice.
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import tls from 'node:tls';
 import { Etcd3, isRecoverableError } from 'etcd3';
+
+// Node refuses an IP address as the server name of a TLS handshake, but grpc-js 1.14 passes the address there.
+// Without that name, Node still checks the member's certificate against the address.
+const connectTLS = tls.connect;
+tls.connect = (options, ...rest) => connectTLS(isIP(options.servername) ? { ...options, servername: undefined } : options, ...rest);
 
 /** Opens a client for all members of --endpoints=URL,URL or $ENDPOINTS; the default is a server on this machine. */
 export function open() {
