@@ -1,7 +1,9 @@
 // The applications of Node's etcd3, with its default retries. application.go defines the commands and reports.
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import tls from 'node:tls';
 import { Etcd3, EtcdLockFailedError, isRecoverableError } from 'etcd3';
 
 const TTL_SECONDS = 30;
@@ -9,6 +11,13 @@ const ATTEMPT_MS = 5000;
 const WORK_INTERVAL_MS = 1000;
 const [password, certificates] = process.argv.slice(2);
 let finished = false;
+
+// As in examples/node/connect.mjs, an IP address must not be the server name of a handshake.
+const connectTLS = tls.connect;
+Object.assign(tls, {
+  /** @type {(options: tls.ConnectionOptions, connected: () => void) => tls.TLSSocket} */
+  connect: (options, connected) => connectTLS(isIP(options.servername ?? '') ? { ...options, servername: undefined } : options, connected),
+});
 
 /** @param {unknown} error */
 const unknownOutcome = (error) =>
