@@ -53,7 +53,7 @@ func numbered(prefix string, n int) (keys []string) {
 
 func TestBinaryDataInJSON(t *testing.T) {
 	c := start(t, "b\xff")
-	holdfast.Expect(t, "get b --prefix -o json", 0, `"key":"b\ufffd","key_base64":"Yv8=","value":"v","create_revision"`)
+	holdfast.Expect(t, "get b --prefix -o json", 0, `"key":"b�","key_base64":"Yv8=","value":"v","create_revision"`)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	root, out, done := holdfast.Root(), &proc.Output{}, make(chan error)
@@ -63,7 +63,7 @@ func TestBinaryDataInJSON(t *testing.T) {
 	poll.Until(t, "the current key", func() bool { return strings.Contains(out.String(), `"key_base64":"Yv8="`) })
 	must(c.Put(ctx, "bin", "\xff\xfe\x01"))
 	poll.Until(t, "the change", func() bool {
-		return strings.Contains(out.String(), `"value":"\ufffd\ufffd\u0001","value_base64":"//4B"`)
+		return strings.Contains(out.String(), `"value":"��\u0001","value_base64":"//4B"`)
 	})
 	cancel()
 	<-done
