@@ -77,7 +77,7 @@ func (f *simFlags) shrinkProtocol(c *cobra.Command, out io.Writer, seed uint64, 
 	case report.Failure == nil:
 		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("seed %d passes: there is nothing to shrink", seed))
 	case report.Scenario == "":
-		return cli.ExitWith(cli.ExitNo, fmt.Errorf("seed %d can't be shrunk: %w", seed, report.Failure))
+		return cli.ExitWith(cli.ExitNo, fmt.Errorf("seed %d can't be shrunk: %w", seed, *report.Failure))
 	}
 	if err = durable.MkdirAll(filepath.Dir(file), 0o755); err == nil {
 		err = durable.WriteFile(file, []byte(report.Scenario), 0o644)

@@ -201,7 +201,7 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 	case r != nil:
 		one := f.at(g, g.Points[r.Point])
 		return cli.ExitWith(r.Class.ExitCode(), fmt.Errorf("%d of %d runs failed; %s: %w\nrepeat that run with: %s",
-			p.summary.Failed, p.summary.Runs, one.nameOf(r.Seed), r.Failure, one.replay(r.Seed)))
+			p.summary.Failed, p.summary.Runs, one.nameOf(r.Seed), *r.Failure, one.replay(r.Seed)))
 	case float64(p.summary.Runs) < p.total:
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("interrupted; the results cover %d of %.0f runs", p.summary.Runs, p.total))
 	}

@@ -38,7 +38,7 @@ func simulate(policy string, c Condition, seed uint64, jitter, slice time.Durati
 	s.Seed = seed
 	r := sim.Run(sim.Options{Seed: seed, Scenario: s, BatchPolicy: policy})
 	if r.Failure != nil {
-		return Figures{}, fmt.Errorf("the simulation failed: %w", r.Failure)
+		return Figures{}, fmt.Errorf("the simulation failed: %w", *r.Failure)
 	}
 	w := r.Metrics.Window("window")
 	var latencies []time.Duration
