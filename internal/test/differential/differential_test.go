@@ -73,7 +73,7 @@ func TestRandomStepsAgree(t *testing.T) {
 	coverage := NewCoverage()
 	began := time.Now()
 	for i := range *seeds {
-		if *duration > 0 && time.Since(began) > *duration || *requests > 0 && coverage.Requests >= *requests {
+		if *duration > 0 && time.Since(began) > *duration || *requests > 0 && sentEnough(coverage) {
 			t.Logf("%d of %d runs in %v", i, *seeds, time.Since(began))
 			break
 		}
@@ -88,6 +88,12 @@ func TestRandomStepsAgree(t *testing.T) {
 			t.Errorf("too few of %s", short)
 		}
 	}
+}
+
+// sentEnough reports whether a run with -requests may end. Some ranges of seeds need more requests for the rarest RPC, so
+// the run continues for that RPC, up to half as many requests again.
+func sentEnough(c *Coverage) bool {
+	return c.Requests >= *requests && len(c.Missing(*least, expected)) == 0 || c.Requests >= *requests*3/2
 }
 
 // run sends the steps of one source to fresh servers.
