@@ -32,7 +32,7 @@ type PeerReport struct {
 type peerReports struct {
 	list          []PeerReport
 	highestCommit EntryID // the latest entry that any peer has reported as committed
-	// provisional is true if highestCommit may have been reported before this member's log listed its disk.
+	// provisional is true if highestCommit may have been reported before this member's committed configuration listed its disk.
 	provisional bool
 	// waitTicks is how much longer a starting member waits for missing reports.
 	waitTicks int
@@ -47,7 +47,7 @@ func (n *Node) Report(r PeerReport) {
 	})
 	w.list = append(w.list, r)
 	w.raise(r)
-	w.provisional = w.provisional || n.log.last() == 0 || !n.listedIn(n.config())
+	w.provisional = w.provisional || !n.joined()
 	if n.founding() {
 		// The peers may have been wiped and started over, and a commit that they reported earlier would keep this
 		// empty member from joining them. An absent voter may still hold that entry, but the election needs its vote.
@@ -68,7 +68,7 @@ func (w *peerReports) raise(r PeerReport) {
 // expireReportedCommit clears peerReports.highestCommit once the commit index reaches it. The reported entry
 // may belong to another cluster history, so keeping it could make this member refuse every vote.
 //
-// Until its log lists its disk, a member accepts reports from any history. An entry reported at that stage is
+// Until a committed entry lists its disk, a member accepts reports from any history. An entry reported at that stage is
 // therefore also cleared when the member joins a cluster.
 func (n *Node) expireReportedCommit() {
 	w := &n.peerReports
@@ -80,11 +80,7 @@ func (n *Node) expireReportedCommit() {
 // joined reports whether the committed configuration lists this member with its current disk ID.
 func (n *Node) joined() bool {
 	committed := n.configs.at(n.log.commit)
-	return n.listedIn(&committed.Config)
-}
-
-func (n *Node) listedIn(c *Configuration) bool {
-	m, ok := c.Find(n.cfg.ID)
+	m, ok := committed.Config.Find(n.cfg.ID)
 	return ok && m.Incarnation == n.cfg.Incarnation
 }
 

@@ -238,6 +238,7 @@ func (w *world) watchForce(p *process) (check func()) {
 			w.fail(forcedWrongly, "the forced restart of %v drops entries up to %v", p, before.last)
 		case w.settled && w.rewired < began && w.quorumWithout(p, before.last, began):
 			w.fail(forcedWrongly, "%v is forced while the other members serve with a quorum", p)
+		case before.last.config == nil: // a founder without entries
 		case v.last.config.Lineage.RevisionFloor == 0 && slices.ContainsFunc(before.last.config.Members, otherVoter):
 			w.fail(forcedWrongly, "the forced restart of %v drops a voter, and doesn't raise the revision", p)
 		}

@@ -47,6 +47,9 @@ var named = []struct{ name, text string }{
 	// An empty member hears of one history's commits, then joins a shorter history, which needs its vote.
 	{"reported-before-joining", "late members=5 seed=1: put; put; put; put; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start all; stop 1,4; serves 2,3,5"},
 	{"reported-after-first-entry", "late seed=2301969: fuse 3; swap 1,3; wipe 1,2 +202ms; force 3; isolate 1"},
+	// Member 3's disk is named by two first entries. It hears of the earlier cluster's commits before it commits the later entry.
+	{"reported-before-lineage", "late seed=173310163: add 4; unmount 1,2 +4ms; fuse all +244ms; fuse 1,3,4; copy 1"},
+	{"forced-before-first-entry", "grown members=5 seed=173312895: set-aside all +156ms; write +2ms; start 4 +129ms; force 1"},
 	{"reporter-wiped", "late members=5: lead 2; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start 1,2,3,4; serves all"},
 	// Member 5 has heard of commits, which the stopped members 1 and 2 still hold after the reporter is wiped.
 	{"reporter-wiped-data-left", "late members=5: stop 1,2,3; start 5; stop 4; wipe 3,4; start 3,4; refuses 3,4,5; restart 5; refuses 3,4,5; start 1,2; complete all"},

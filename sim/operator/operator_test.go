@@ -41,6 +41,7 @@ func TestNamed(t *testing.T) {
 		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
 		"stranger":             {Refounded: true},
 		"conflict-cannot-dial": {Forked: true}, "reported-before-joining": {Refounded: true}, "reporter-wiped": {Refounded: true},
+		"reported-before-lineage":    {Refounded: true},
 		"sole-voter-beside-two":      {Refounded: true},
 		"wiped-before-first-leader":  {Refounded: true},
 		"best-disk-rejected-alone":   {Refounded: true},
