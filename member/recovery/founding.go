@@ -85,7 +85,10 @@ func (s *starter) checkSoleVoter() error {
 			continue
 		}
 		st, err := s.storedStatus() // the superblock may lag behind the WAL; replica.Open reports an error
-		if own := st.Config.Config; err == nil && alone(own) && own.Lineage.ID == r.History.Lineage && st.Last < r.History.Commit.Index {
+		own := HistoryOf(&st)
+		// A rejoined member that is catching up replays the configurations of its earlier disk.
+		wasAlone := err == nil && alone(st.Config.Config) && slices.Contains(own.Bound, own.Disk)
+		if wasAlone && own.Lineage == r.History.Lineage && st.Last < r.History.Commit.Index {
 			return fmt.Errorf("%w: %s has committed entry %d, but %s ends at entry %d", replica.ErrForgotten, s.set.Others[i], r.History.Commit.Index, s.cfg.Dir, st.Last)
 		}
 	}

@@ -220,15 +220,19 @@ func TestSoleVoterAsksListedPeers(t *testing.T) {
 	alone.Members = alone.Members[:1]
 	log := testLog{}.add(configEntry(1, alone), 5)
 	grown := slices.Clone(log).add(configEntry(1, boundConfig(7, alone.Lineage)), 10)
+	other := boundConfig(8, alone.Lineage)
+	other.Members = other.Members[:1]
+	earlierDisk := slices.Clone(log).add(configEntry(1, other), 6)
 	for name, c := range map[string]struct {
-		peer storedMember
-		want error
+		own, peer testLog
+		want      error
 	}{
-		"a peer with later commits": {committed(grown), errStillWaiting},
-		"a peer of another lineage": {committed(foundedLog(8)), nil},
+		"a peer with later commits":       {log, grown, errStillWaiting},
+		"a peer of another lineage":       {log, foundedLog(8), nil},
+		"a rejoined disk that catches up": {earlierDisk, grown, nil},
 	} {
-		fs := startedOnce(t, committed(log).store(t, 1))
-		if _, err := startOnVolumes(newRepairHost(t, []storedMember{c.peer}), fs, "http://n2"); !errors.Is(err, c.want) {
+		fs := startedOnce(t, committed(c.own).store(t, 1))
+		if _, err := startOnVolumes(newRepairHost(t, []storedMember{committed(c.peer)}), fs, "http://n2"); !errors.Is(err, c.want) {
 			t.Errorf("%s: the start returned %v, want %v", name, err, c.want)
 		}
 	}
