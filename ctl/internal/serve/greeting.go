@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -20,6 +21,9 @@ const defaultClientURL = "http://127.0.0.1:2379"
 
 // greet ends a member's start at a terminal with the member's address and the next command.
 func greet(s *server.Server, cfg server.Config) {
+	if filepath.Base(os.Args[0]) == "etcd" { // programs that start etcd at a terminal parse each line as JSON
+		return
+	}
 	if !isTerminal(os.Stderr) || !inForeground(os.Stderr) { // after `stty tostop`, a write would stop a background job
 		return
 	}
