@@ -23,7 +23,7 @@ const (
 func (w *World) stable() {
 	d := newDraw(w.plan.Seed, "stable")
 	members := w.oracle.config.Members
-	if !w.plan.Stable || len(members) < 3 || w.oracle.config.Joint() {
+	if !w.plan.Stable || len(members) < 3 || w.oracle.config.Joint() || !w.oracle.founded() { // a founding needs every member
 		return
 	}
 	w.enter(PhaseStable)
