@@ -4,8 +4,12 @@ package platform
 
 import (
 	"os"
+	"os/exec"
 	"syscall"
 )
+
+// ShellCommand returns the command that runs a line in the system's shell.
+func ShellCommand(line string) *exec.Cmd { return exec.Command("/bin/sh", "-c", line) }
 
 // Adopt is called after a child has started. Only Windows has work to do then.
 func Adopt(*os.Process) {}

@@ -2,6 +2,7 @@ package platform
 
 import (
 	"os"
+	"os/exec"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -13,6 +14,13 @@ import (
 // Terminate address it.
 func ChildAttributes(syscall.Signal) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
+}
+
+// ShellCommand returns the command that runs a line in the system's shell, which doesn't decode Go's quoting of arguments.
+func ShellCommand(line string) *exec.Cmd {
+	cmd := exec.Command("cmd")
+	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: `cmd /d /s /c "` + line + `"`}
+	return cmd
 }
 
 // Adopt makes Windows kill a child when this process ends. If that fails, the child only outlives a killed parent.

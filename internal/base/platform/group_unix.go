@@ -15,7 +15,7 @@ import (
 const groupPoll = 10 * time.Millisecond
 
 // RunGroup runs cmd in a process group of its own, and returns when cmd exits; other processes of the group continue.
-// If ctx ends first, the whole group gets SIGTERM, and SIGKILL after grace. Unlike StartJob, RunGroup can be repeated.
+// If ctx ends first, the whole group gets SIGTERM, and SIGKILL after grace.
 //
 // The group normally gets the terminal only when it is stopped for using the terminal. Until then, Ctrl-C
 // reaches this process, so the command gets SIGTERM and not SIGINT. After the handover, Ctrl-C reaches the group alone;
@@ -37,7 +37,6 @@ func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrup
 	if err := j.start(cmd, guard); err != nil {
 		return false, err
 	}
-	_ = cmd.Process.Release() // reap waits for the process
 	children := j.group
 	if j.terminal >= 0 {
 		children = -j.group
@@ -49,7 +48,12 @@ func RunGroup(ctx context.Context, cmd *exec.Cmd, grace time.Duration) (interrup
 	reaped := make(chan struct{})
 	go func() {
 		defer close(reaped)
-		j.reap(children)
+		for pid, state := range childEvents(children) {
+			j.handle(pid, state)
+			if j.exited {
+				return
+			}
+		}
 	}()
 	if onDemand {
 		j.repeatContinue(ctx, reaped)

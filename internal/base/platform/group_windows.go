@@ -27,3 +27,9 @@ func RunGroup(ctx context.Context, cmd *exec.Cmd, _ time.Duration) (interrupted 
 	}
 	return false, err
 }
+
+// RunAside is RunGroup, because no Job waits for other children on Windows.
+func RunAside(ctx context.Context, cmd *exec.Cmd) error {
+	_, err := RunGroup(ctx, cmd, 0)
+	return err
+}

@@ -20,14 +20,15 @@ import (
 )
 
 // Job is a command and its descendants, in a process group of their own. A job takes over this process's job control
-// and reaps all its children, so a process can run only one job, and no other child.
+// and reaps all its children, so a process can run only one job at a time, and other children only with [RunAside].
 //
 // The job gets the terminal at once if a shell started this process by itself in the foreground. In a script or a
 // pipeline, other processes need the terminal too, so the job gets the terminal only when it is stopped for using it.
 // [needsTerminalAtOnce] has the exception.
 // The terminal returns to this process when the command exits. Ctrl-Z suspends neither this process nor the job.
 type Job struct {
-	Exited      chan int // receives the command's exit code, or 128 plus the number of the signal that killed it
+	Exited      chan int      // receives the command's exit code, or 128 plus the number of the signal that killed it
+	CtrlC       chan struct{} // signaled at the first Ctrl-C that the job gets from the terminal, and that this process doesn't get
 	group       int
 	terminal    int         // file descriptor, or -1
 	lender      int         // the process group to which the terminal returns
@@ -52,7 +53,7 @@ func isOuterGroup(group int) bool {
 }
 
 func newJob(cmd *exec.Cmd) *Job {
-	j := &Job{Exited: make(chan int, 1), terminal: -1, lender: syscall.Getpgrp()}
+	j := &Job{Exited: make(chan int, 1), CtrlC: make(chan struct{}, 1), terminal: -1, lender: syscall.Getpgrp()}
 	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
 	if fd, err := openTerminal(); err == nil {
 		j.terminal = fd
@@ -73,15 +74,17 @@ func StartJob(cmd *exec.Cmd) (*Job, error) {
 	withLimitMark(math.MaxUint64, func() { j.guard = startGuard(fmt.Sprint(mark)) }) // an outer job's guard must spare this guard
 	j.strays = newStrays()
 	// A child inherits ignored signals, but not handlers.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP, syscall.SIGPIPE)
-	var err error
-	withLimitMark(mark, func() { err = j.start(cmd, j.guard) })
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP, syscall.SIGPIPE, syscall.SIGTTIN, syscall.SIGTTOU)
+	err := startReaped(func() (err error) {
+		reaper.job = j
+		withLimitMark(mark, func() { err = j.start(cmd, j.guard) })
+		return err
+	})
 	signal.Ignore(syscall.SIGTTIN)
 	if err != nil {
 		j.Close()
 		return nil, err
 	}
-	go j.reap(-1)
 	return j, nil
 }
 
@@ -108,6 +111,7 @@ func (j *Job) start(cmd *exec.Cmd, guard *guard) error {
 		return err
 	}
 	j.group = cmd.Process.Pid
+	_ = cmd.Process.Release() // handle gets the exit
 	guard.cover(j.group)
 	if j.lent {
 		j.sentinel = startSentinel(j.group, awaitCtrlC)
@@ -115,39 +119,32 @@ func (j *Job) start(cmd *exec.Cmd, guard *guard) error {
 	return nil
 }
 
-// reap handles the children that wait4(2) selects, until the command exits. For -1, it also waits for adopted orphans,
-// until no child remains.
-func (j *Job) reap(children int) {
-	for {
-		var state syscall.WaitStatus
-		switch pid, err := syscall.Wait4(children, &state, syscall.WUNTRACED, nil); {
-		case errors.Is(err, syscall.EINTR):
-		case err != nil:
-			return
-		case state.Stopped():
-			if group, _ := syscall.Getpgid(pid); pid == j.group || group == j.group {
-				j.resume(state.StopSignal())
-			}
-		case pid == j.group:
-			j.exited = true
-			j.reclaimTerminal()
-			if j.sentinel != nil {
-				j.sentinelExited(j.sentinel.stop())
-			}
-			j.Exited <- exitCode(state)
-			if children != -1 {
-				return
-			}
-		case j.sentinel != nil && pid == j.sentinel.pid:
-			j.sentinelExited(state)
+// handle reacts to the exit or the stop of a child.
+func (j *Job) handle(pid int, state syscall.WaitStatus) {
+	switch {
+	case state.Stopped():
+		if group, _ := syscall.Getpgid(pid); pid == j.group || group == j.group {
+			j.resume(state.StopSignal())
 		}
+	case pid == j.group && !j.exited:
+		j.exited = true
+		j.reclaimTerminal()
+		if j.sentinel != nil {
+			j.sentinelExited(j.sentinel.stop())
+		}
+		j.Exited <- exitCode(state)
+	case j.sentinel != nil && pid == j.sentinel.pid:
+		j.sentinelExited(state)
 	}
 }
 
 func (j *Job) sentinelExited(state syscall.WaitStatus) {
 	j.sentinel.input.Close()
 	j.sentinel = nil
-	j.interrupted = j.interrupted || j.lent && exitCode(state) == 128+int(syscall.SIGINT)
+	if !j.interrupted && j.lent && exitCode(state) == 128+int(syscall.SIGINT) {
+		j.interrupted = true
+		j.CtrlC <- struct{}{}
+	}
 }
 
 // Interrupted reports whether the job got SIGINT after it was given the terminal, which then sends Ctrl-C to the job

@@ -12,7 +12,8 @@ import (
 // Job is a command and its descendants, in a job object that Windows terminates if this process dies. The job shares
 // this process's console, and so receives Ctrl-C directly.
 type Job struct {
-	Exited  <-chan int // receives the command's exit code
+	Exited  <-chan int      // receives the command's exit code
+	CtrlC   <-chan struct{} // nil, because this process gets Ctrl-C too
 	handle  windows.Handle
 	command *os.Process
 }
@@ -20,7 +21,7 @@ type Job struct {
 // JobSignals are the signals to pass to a job, besides those that end a command gracefully.
 var JobSignals []os.Signal
 
-// StartJob starts cmd with this process's standard streams. A process can run only one job, and no other child.
+// StartJob starts cmd with this process's standard streams. A process can run only one job at a time.
 func StartJob(cmd *exec.Cmd) (*Job, error) {
 	handle, err := children()
 	if err != nil {
@@ -36,7 +37,7 @@ func StartJob(cmd *exec.Cmd) (*Job, error) {
 		_ = cmd.Wait()
 		exited <- cmd.ProcessState.ExitCode()
 	}()
-	return &Job{exited, handle, cmd.Process}, nil
+	return &Job{Exited: exited, handle: handle, command: cmd.Process}, nil
 }
 
 // Signal terminates all processes of the job for SIGKILL. Windows can't send other signals.
