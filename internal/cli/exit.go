@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -54,15 +52,6 @@ func ExitSilently(code int) error {
 		return nil
 	}
 	return ExitWith(code, ErrSilent)
-}
-
-// StartError explains why the user's command can't start, with the exit code of a shell.
-func StartError(err error) error {
-	code := ExitNotExecutable
-	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
-		code = ExitNoCommand
-	}
-	return ExitWith(code, fmt.Errorf("%w; pass a program and its arguments, or sh -c 'SCRIPT'", err))
 }
 
 // Run adapts f to cobra and gives each of its errors an exit code. Errors without

@@ -95,7 +95,7 @@ func (d *draft) runEditor(cmd *cobra.Command, editor string) error {
 		select {
 		case err := <-exited:
 			if err != nil {
-				return fmt.Errorf("the editor %q failed (%w)", editor, err)
+				return fmt.Errorf("the editor %q failed (%w)", editor, cli.ExplainStart(err))
 			}
 			return nil
 		case s := <-signals:

@@ -54,7 +54,7 @@ type trigger struct {
 // runUntilSignal returns nil after SIGTERM or SIGHUP. After Ctrl-C the process ends by SIGINT, which stops a calling script.
 func (t *trigger) runUntilSignal() error {
 	if _, err := exec.LookPath(t.command[0]); err != nil {
-		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("%w; pass a program and its arguments, or sh -c 'SCRIPT'", err))
+		return cli.ExitWith(cli.ExitUsage, cli.ExplainStart(err))
 	}
 	config, err := t.flags.Config(t.cmd.Context())
 	if err != nil {
@@ -207,7 +207,7 @@ func (t *trigger) run(ctx context.Context, kvs []*mvccpb.KeyValue, revision int6
 	}
 	t.failed = err != nil && !errors.Is(err, exec.ErrWaitDelay) // a background process of the command may keep the input open
 	t.last = fingerprint(kvs, t.failed)
-	return err
+	return cli.ExplainStart(err)
 }
 
 func (t *trigger) logf(format string, args ...any) {
