@@ -43,7 +43,7 @@ not including, B.` + binaryHelp,
 			if f.raw && (f.prefix || f.keys || f.fromKey || f.countOnly || len(args) == 2 || f.Output == "json" && cmd.Flags().Changed("output")) {
 				return errors.New("--raw prints only the bytes of one value: omit a range, --prefix, --keys-only and -o json, or omit --raw")
 			}
-			if len(args) == 2 { // a range, as in etcdctl
+			if len(args) == 2 || len(args) == 0 && f.countOnly { // two keys are a range, as in etcdctl
 				return nil
 			}
 			return oneKey(cmd, args)
@@ -53,6 +53,7 @@ not including, B.` + binaryHelp,
 	f.Bind(cmd)
 	cmd.Flags().BoolVar(&f.prefix, "prefix", false, "print all keys that begin with KEY, with their values")
 	cmd.Flags().BoolVar(&f.keys, "keys-only", false, "print keys without values")
+	cmd.Flags().BoolVar(&f.countOnly, "count-only", false, "print only the number of keys; without KEY, that of the whole store")
 	cmd.Flags().BoolVar(&f.raw, "raw", false, "print the exact bytes of the value, without a newline")
 	cmd.Flags().Int64Var(&f.revision, "revision", 0, "read at this revision (0: the latest)")
 	cmd.Flags().Int64Var(&f.limit, "limit", 0, "maximum number of keys to print (0: all)")
@@ -65,6 +66,10 @@ func (f *getFlags) run(cmd *cobra.Command, args []string) error {
 	out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
 	if err != nil && !fields {
 		return err
+	}
+	if len(args) == 0 {
+		args = []string{""}
+		f.prefix = !f.fromKey
 	}
 	opts, err := f.options(args, f.prefix, f.Output)
 	if err != nil {
@@ -86,6 +91,13 @@ func (f *getFlags) run(cmd *cobra.Command, args []string) error {
 		case f.raw && len(resp.Kvs) > 0:
 			_, err := cmd.OutOrStdout().Write(resp.Kvs[0].Value)
 			return err
+		case f.countOnly && !fields:
+			if resp.Count == 0 && !several { // 0 would mislead a user who has forgotten --prefix
+				if err := notFound(ctx, c, args[0], "run holdfast get --prefix %s --count-only"); err != errNotFound {
+					return err
+				}
+			}
+			return out.Print(map[string]int64{"count": resp.Count}, "%d\n", resp.Count)
 		case !f.raw && (fields || f.valueOnly):
 			return f.print(cmd.OutOrStdout(), resp)
 		case len(resp.Kvs) == 0 && !several && f.revision == 0:

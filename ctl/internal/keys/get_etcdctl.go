@@ -23,7 +23,6 @@ type etcdctlGet struct {
 func (g *etcdctlGet) flags() *pflag.FlagSet {
 	flags := new(pflag.FlagSet)
 	flags.BoolVar(&g.valueOnly, "print-value-only", false, "")
-	flags.BoolVar(&g.countOnly, "count-only", false, "")
 	flags.BoolVar(&g.fromKey, "from-key", false, "")
 	flags.StringVar(&g.order, "order", "", "")
 	flags.StringVar(&g.sortBy, "sort-by", "", "")
@@ -44,8 +43,8 @@ func (g *etcdctlGet) options(args []string, prefix bool, format string) ([]clien
 	switch {
 	case err != nil:
 		return nil, err
-	case g.countOnly && format != "fields":
-		return nil, errors.New("--count-only needs another output format: add -w fields")
+	case g.countOnly && format != "fields" && g.minCreate|g.maxCreate|g.minMod|g.maxMod != 0:
+		return nil, errors.New("the count would ignore the limits on revisions: omit --count-only, and count the lines of --keys-only")
 	case g.valueOnly && (format == "json" || format == "fields"):
 		return nil, errors.New("--print-value-only prints text: pass -w simple")
 	case prefix && g.fromKey, len(args) == 2 && (prefix || g.fromKey):

@@ -41,6 +41,7 @@ func Execute(root *cobra.Command, args []string) error {
 	}
 	root.SetArgs(full)
 	err := root.Execute()
+	noteExportedPrefix(root, full, err != nil)
 	if err == nil || full[0] != "serve" || cli.ExitCode(err) != cli.ExitUsage {
 		return err
 	}

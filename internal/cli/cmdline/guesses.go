@@ -34,8 +34,15 @@ const (
 	lockAdvice     = `use "holdfast lock NAME -- COMMAND", which releases the lock when COMMAND ends`
 	consoleAdvice  = `use "holdfast console", which shows the keys and members in a browser`
 	rangeAdvice    = "use --prefix, or etcdctl for any other range"
-	countAdvice    = `use "holdfast get --prefix PREFIX --count-only -w fields", whose last line has the number of keys`
+	countAdvice    = `use "holdfast get --prefix PREFIX --count-only"`
 	previousAdvice = `use "holdfast kv history KEY" for previous values`
+	searchAdvice   = `to search keys and values, use "holdfast get --prefix PREFIX | grep TEXT"`
+	waitAdvice     = `to wait for a key, use "until holdfast get KEY; do sleep 1; done"`
+
+	swapValueAdvice = `to replace only a known value, use this transaction, which prints SUCCESS or FAILURE:
+  printf 'value("KEY") = "OLD"\n\nput KEY NEW\n\n\n' | holdfast txn`
+	incrementAdvice = `to add to the number in an existing key, let every writer use a lock:
+  holdfast lock locks/KEY -- sh -c 'n=$(holdfast get KEY) && holdfast put --if-held "$ETCD_LOCK_KEY" -- KEY $((n + 1))'`
 )
 
 var commandGuesses = []guess{
@@ -48,14 +55,16 @@ var commandGuesses = []guess{
 	{"check", "datascale", `use "holdfast bench load"`},
 
 	// Keys
-	{"", "keys scan find tree", `use "holdfast ls [DIRECTORY]" for one level, or "holdfast get --prefix PREFIX --keys-only" for all levels`},
-	{"", "cas compare-and-swap incr decr", swapAdvice},
-	{"", "setnx mk", newKeyAdvice},
+	{"", "keys scan tree", `use "holdfast ls [DIRECTORY]" for one level, or "holdfast get --prefix PREFIX --keys-only" for all levels`},
+	{"", "find search grep query", searchAdvice},
+	{"", "cas compare-and-swap compare-and-set swap replace", swapAdvice + "; " + swapValueAdvice},
+	{"", "incr incrby inc increment decr decrby dec decrement counter", incrementAdvice},
+	{"", "setnx mk create add insert put-if-absent", newKeyAdvice},
+	{"", "wait await wait-for", waitAdvice},
 	{"", "setex expire", expiryAdvice},
 	{"", "ttl", `use "holdfast lease timetolive ID", with the lease_id from "holdfast get KEY -o json"`},
 	{"", "exists", `use "holdfast get KEY", which has exit code 1 if the key doesn't exist`},
 	{"", "count wc", countAdvice},
-	{"kv", "count", countAdvice},
 	{"kv", "move", `use "holdfast kv mv OLD NEW"`},
 	{"", "mget", `use "holdfast get --prefix PREFIX"`},
 	{"", "mset", `use "holdfast kv import FILE"`},
@@ -107,14 +116,21 @@ var flagGuesses = []guess{
 	// Consul, Redis and shells
 	{anyClient, "host port p addr address http-addr server url", "use --endpoints HOST:PORT"},
 	{anyClient, "format", "use -o, as in -o json"},
-	{"put", "cas modify-index swap-with-index swap-with-value prev-value if-value if-version", swapAdvice},
-	{"put", "nx if-not-exists if-absent create", newKeyAdvice},
+	{"put", "cas modify-index swap-with-index if-version", swapAdvice},
+	{"put", "swap-with-value prev-value old-value if-value if-equals expect compare", swapValueAdvice},
+	{"put", "nx if-not-exists if-absent if-missing create create-only no-overwrite no-clobber", newKeyAdvice},
+	{"put", "incr increment add", incrementAdvice},
 	{"put", "ex expire expires", expiryAdvice},
 	{"put", "acquire release", lockAdvice},
 	{"put", "file f", `use "holdfast put KEY < FILE"`},
 	{"get", "keys", "use --prefix --keys-only"},
 	{"get", "count", countAdvice},
 	{"ls", "count count-only", countAdvice},
+	{"get", "wait block", waitAdvice},
+	{"watch", "once count until exit", waitAdvice},
+	{"get", "grep search contains match filter value", searchAdvice},
+	{"ls", "grep search contains match filter value", searchAdvice},
+	{"history", "prefix limit", previousAdvice},
 	{"get", "detailed", "use -o json, which has the revisions and the lease"},
 	{"get", "all", `use "holdfast get --prefix ''"`},
 	{"get", "watch follow f", `use "holdfast watch KEY"`},

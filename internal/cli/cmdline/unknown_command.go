@@ -55,6 +55,9 @@ func commandAdvice(cmd *cobra.Command, words []string) string {
 	if advice := lookUp(commandGuesses, cmd.Name(), words[0]); advice != "" {
 		return advice
 	}
+	if advice := lookUp(commandGuesses, "", words[0]); advice != "" && cmd.Name() == "kv" { // Consul's commands for keys begin with kv
+		return advice
+	}
 	var names []string
 	for _, sub := range cmd.Commands() {
 		if sub.IsAvailableCommand() {
