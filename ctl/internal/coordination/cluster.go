@@ -204,16 +204,18 @@ func (c *cluster) refused(err error) bool {
 	return false
 }
 
-// await calls check after each change in scope and at least every pollEvery, until check is done or fails.
-func (c *cluster) await(ctx context.Context, scope keyspace.Scope, check func() (done bool, err error)) error {
+// await calls check after each change in scopes and at least every pollEvery, until check is done or fails.
+func (c *cluster) await(ctx context.Context, scopes keyspace.Selection, check func() (done bool, err error)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	changed := make(chan struct{}, 1)
-	go func() {
-		for pause := time.Duration(0); ctxtime.Sleep(ctx, pause); pause = time.Second {
-			c.watch(ctx, scope, changed)
-		}
-	}()
+	for _, scope := range scopes {
+		go func() {
+			for pause := time.Duration(0); ctxtime.Sleep(ctx, pause); pause = time.Second {
+				c.watch(ctx, scope, changed)
+			}
+		}()
+	}
 	for {
 		select {
 		case <-ctx.Done():

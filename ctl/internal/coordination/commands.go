@@ -1,4 +1,4 @@
-// Package coordination implements the commands lock, elect, register and lease.
+// Package coordination implements the commands lock, elect, register and lease, and the supervision of env --restart.
 //
 // A lock or an election is a queue of leased keys NAME/LEASE, ordered by create revision, as in etcdctl, the client
 // libraries and the Lock and Election services. This package doesn't use client/v3's concurrency package, which fails
@@ -15,7 +15,10 @@
 //	leftovers.go  limits the wait for processes that outlive the command
 //	hold_for.go   keeps a lock after this process has exited
 //	register.go   keeps a leased key while a command runs
+//	listing.go    withdraws that key while the service fails its check, restarts or stops
+//	check.go      runs that check
 //	seniority.go  tells which of two instances of register is newer
+//	restart.go    replaces a command when its variables change
 package coordination
 
 import "github.com/spf13/cobra"

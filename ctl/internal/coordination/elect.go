@@ -108,7 +108,7 @@ func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen, vacan
 	case err != nil:
 		return err
 	case listen:
-		return c.await(ctx, keyspace.Scope{Key: name + "/", Prefix: true}, func() (bool, error) { return false, report(send(ctx, c, read)) })
+		return c.await(ctx, keyspace.Selection{{Key: name + "/", Prefix: true}}, func() (bool, error) { return false, report(send(ctx, c, read)) })
 	case last == nil:
 		return fmt.Errorf("the election %s has no leader: --listen waits for a leader", keyspace.Text(name))
 	}

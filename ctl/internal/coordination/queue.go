@@ -85,7 +85,7 @@ func (p *place) exists() clientv3.Cmp {
 
 // awaitDeletion returns nil once the key with that create revision no longer exists.
 func (c *cluster) awaitDeletion(ctx context.Context, key string, created int64) error {
-	return c.await(ctx, keyspace.Scope{Key: key}, func() (bool, error) {
+	return c.await(ctx, keyspace.Selection{{Key: key}}, func() (bool, error) {
 		current, err := send(ctx, c, getFirst(key))
 		return current.GetCreateRevision() != created, err
 	})

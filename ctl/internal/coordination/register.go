@@ -1,10 +1,13 @@
 package coordination
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"strings"
 	"sync"
 	"syscall"
 
@@ -16,18 +19,23 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
-const registerHelp = `Register a service for discovery: set KEY to VALUE with a lease, run COMMAND, and revoke the
-lease after COMMAND has exited, which deletes the key. Without COMMAND, keep the key until Ctrl-C.
+const registerHelp = `Register a service for discovery: set KEY to VALUE with a lease, and run COMMAND. The key is
+deleted when COMMAND exits. Without COMMAND, keep the key until Ctrl-C. If the key is deleted
+or expires, as after an outage, the key is written again. register never stops COMMAND.
 
-If the key is deleted or expires, as after an outage, the key is written again. Unlike
-"holdfast lock", register never stops COMMAND. COMMAND gets the standard streams and signals,
-but not the store's password, unless COMMAND is holdfast.
+With --check, the key exists only while the check passes: not before the first success, and
+not after a failure or a timeout. Checks never overlap.
 
-At its start, an instance replaces a key that has any other lease, such as an older instance's
+At SIGTERM or SIGINT, register first deletes the key, waiting at most a second, and then passes
+the signal on. COMMAND also gets SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 and SIGWINCH, but no other
+signal. It gets the standard streams, but not the store's password, unless COMMAND is holdfast.
+
+An instance replaces the leased key that it finds at its start, such as an older instance's
 key. Later it replaces only an older instance's key, and so undoes no edit. A key without a
 lease is never replaced. The user must be able to read and write KEY.
 
@@ -42,8 +50,11 @@ type registration struct {
 	ttl         cli.TTL
 	startAnyway bool
 	cluster     *cluster
+	listing     task // offers or withdraws the key
 
-	// While maintain runs, only its goroutine uses these fields.
+	// While listing runs, only that task uses these fields.
+	check    check
+	found    clientv3.LeaseID // with a check: the key's lease at the start, until this process has written the key
 	lease    *lease           // nil between the end of a lease and the next grant
 	previous clientv3.LeaseID // has ended, but the cluster may not have deleted its key yet
 	start    int64            // the store's revision at the start; 0 if unknown
@@ -58,16 +69,18 @@ func newRegister() *cobra.Command {
 		Short: "Register a service: keep a leased key while a command runs",
 		Long:  registerHelp,
 		Example: `  holdfast register services/web/web1 10.0.0.1:80 -- ./server
+  holdfast register services/web/web1 10.0.0.1:80 --check 'curl -fsS 10.0.0.1/health' -- ./server
   holdfast register services/db/db1 10.0.0.2:5432 --ttl 30   # until Ctrl-C`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && args[0] == "" {
 				return errors.New("KEY is empty: pass a key such as services/web/web1")
 			}
-			return checkOperands(cmd, args, 2)
+			return cmp.Or(checkOperands(cmd, args, 2), r.check.checkFlags(cmd))
 		},
 		RunE: cli.Run(r.run),
 	}
 	r.Bind(cmd)
+	r.check.bind(cmd)
 	cmd.Flags().Var(&r.ttl, "ttl", "TTL of the lease, and so the time for which a crashed instance stays listed: 30, 30s or 5m")
 	cmd.Flags().BoolVar(&r.startAnyway, "start-anyway", false, "if the cluster is unavailable at the start, run COMMAND and register later")
 	return cmd
@@ -83,6 +96,11 @@ func (r *registration) run(cmd *cobra.Command, args []string) (err error) {
 		}
 		if !isThisProgram(r.command.Path) { // as in "register ... -- holdfast env ...", which withholds the password itself
 			r.command.Env = conn.WithoutSecrets(os.Environ())
+		}
+	}
+	if r.check.script != "" {
+		if _, err := exec.LookPath(platform.ShellCommand("").Path); err != nil {
+			return cli.ExitWith(cli.ExitNoCommand, fmt.Errorf("--check needs a shell: %w", err))
 		}
 	}
 	r.log = logpipe.New(cmd.ErrOrStderr(), nil)
@@ -127,7 +145,11 @@ func (r *registration) enter(ctx context.Context) error {
 	if err == nil {
 		limited, cancel := context.WithTimeout(ctx, r.Timeout)
 		defer cancel()
-		err = r.NameTimeout(r.claim(limited, true))
+		if r.check.script == "" {
+			err = r.NameTimeout(r.claim(limited, true))
+		} else if err = r.NameTimeout(r.rehearse(limited)); err == nil {
+			return nil
+		}
 	}
 	unavailable := err != nil && !r.cluster.refused(err) && !errors.Is(err, errUnleased)
 	if err == nil || errors.Is(err, errTaken) || unavailable && r.startAnyway {
@@ -137,33 +159,73 @@ func (r *registration) enter(ctx context.Context) error {
 	return err
 }
 
+// rehearse meets the refusals of a first registration, but leaves the key to its owner until the check has passed.
+func (r *registration) rehearse(ctx context.Context) error {
+	current, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	r.found = clientv3.LeaseID(current.GetLease())
+	if current != nil && r.found == clientv3.NoLease {
+		return errUnleased
+	}
+	_, err = send(ctx, r.cluster, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
+		never := clientv3.Compare(clientv3.Version(r.key), "<", 0) // the put still needs its permission
+		return client.Txn(ctx).If(never).Then(clientv3.OpPut(r.key, r.value)).Commit()
+	})
+	return err
+}
+
 // serve maintains the registration until the command has exited, or without a command until a signal arrives.
 func (r *registration) serve(ctx context.Context) error {
-	if r.command != nil && len(r.signals) > 0 {
-		return r.abandon(<-r.signals)
-	}
-	var maintenance sync.WaitGroup
-	defer maintenance.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	maintenance.Go(func() { r.maintain(ctx) })
+	defer r.listing.stop()
 	if r.command == nil {
+		r.listing.replace(ctx, r.offer)
 		<-r.signals
 		return nil
 	}
-	if err := r.startJob(); err != nil {
+	if len(r.signals) > 0 {
+		return r.abandon(<-r.signals)
+	}
+	var link, far *os.File
+	if isThisProgram(r.command.Path) && strings.Contains(r.command.String(), " --restart") {
+		link, far = platform.LinkChild(r.command)
+	}
+	err := r.startJob()
+	far.Close()
+	if err != nil {
 		return err
 	}
 	defer r.job.Close()
-	for r.exitedAt.IsZero() || r.relayed {
+	r.listing.replace(ctx, r.offer)
+	r.supervise(ctx, link)
+	return cli.ExitSilently(r.code)
+}
+
+// supervise returns when the command has exited. It withdraws the key before the service is stopped or restarted.
+func (r *registration) supervise(ctx context.Context, link *os.File) {
+	messages := announcements(link)
+	for restarting := false; r.exitedAt.IsZero() || r.relayed; {
 		select {
 		case received := <-r.signals:
+			if (received == syscall.SIGTERM || received == syscall.SIGINT) && !r.stopping {
+				r.unlist(ctx)
+			}
 			r.forward(received.(syscall.Signal))
 		case code := <-r.job.Exited:
 			r.commandExited(code)
+		case <-r.job.CtrlC:
+			r.unlist(ctx)
+		case message := <-messages:
+			if message == serviceStops {
+				r.unlist(ctx)
+				_, _ = link.Write([]byte{serviceStops}) // fails only if env has exited
+			} else if restarting && !r.stopping {
+				r.listing.replace(ctx, r.offer)
+			}
+			restarting = message == serviceStops
 		}
 	}
-	return cli.ExitSilently(r.code)
 }
 
 // maintain replaces each lease that has ended, until ctx ends.
@@ -190,7 +252,7 @@ func (r *registration) keep(ctx context.Context) {
 	renewals.Go(func() {
 		r.monitor(alive, "renew the lease", lose, func() error { return l.keepAlive(alive, r.cluster) })
 	})
-	_ = r.cluster.await(alive, keyspace.Scope{Key: r.key}, func() (bool, error) {
+	_ = r.cluster.await(alive, keyspace.Selection{{Key: r.key}}, func() (bool, error) {
 		err := r.claim(alive, false)
 		ended := errors.Is(err, rpctypes.ErrLeaseNotFound) || alive.Err() != nil
 		if !ended {
@@ -220,7 +282,7 @@ func (r *registration) claim(ctx context.Context, takeOver bool) error {
 		case current == nil:
 		case owner == clientv3.NoLease:
 			return errUnleased
-		case takeOver:
+		case takeOver, owner == r.found:
 			r.replaced = owner
 		case !r.outranks(current):
 			return errTaken
@@ -234,6 +296,7 @@ func (r *registration) claim(ctx context.Context, takeOver bool) error {
 		}
 		if resp.Succeeded {
 			r.state = "" // report each write
+			r.found = clientv3.NoLease
 			return nil
 		}
 	}

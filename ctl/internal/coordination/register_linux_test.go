@@ -161,6 +161,10 @@ func TestFirstRegistrationFails(t *testing.T) {
 	}
 	must(c.Put(t.Context(), "k", "permanent"))
 	neverStarts("register k v --start-anyway", cli.ExitNo)
+	neverStarts("register k v --check true", cli.ExitNo)
+	neverStarts("register k v --check=", cli.ExitUsage)
+	neverStarts("register k v --check-interval 1", cli.ExitUsage)
+	neverStarts("register k v --check true --check-timeout 0", cli.ExitUsage)
 	f.awaitValue(c, "permanent")
 	must(c.Delete(t.Context(), "k"))
 

@@ -151,6 +151,11 @@ func (l *lease) closeStreams() {
 func (l *lease) revoke(c *cluster) error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.flags.Timeout)
 	defer cancel()
+	return l.revokeUntil(ctx, c)
+}
+
+// revokeUntil is revoke, but gives up when ctx ends.
+func (l *lease) revokeUntil(ctx context.Context, c *cluster) error {
 	_, err := send(ctx, c, func(ctx context.Context, client *clientv3.Client) (*clientv3.LeaseRevokeResponse, error) {
 		return client.Revoke(ctx, l.id)
 	})

@@ -60,6 +60,7 @@ func (w *wrapper) abandon(s os.Signal) error {
 
 // startJob starts the command. The caller closes w.job.
 func (w *wrapper) startJob() (err error) {
+	w.exitedAt, w.doubtful, w.reload = time.Time{}, 0, 0 // of an earlier job
 	signal.Notify(w.signals, append(cli.EndSignals(), platform.JobSignals...)...)
 	w.job, err = platform.StartJob(w.command)
 	if err != nil {

@@ -71,13 +71,13 @@ var (
 	shellName     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z_]\w*$`) })
 )
 
-// VariableName returns the environment variable for a key without its prefix: DB_PORT for db/port.
+// VariableName returns the environment variable for a key without its prefix, in the key's case: db_port for db/port.
 func VariableName(name string) (string, error) {
 	name = envSeparators.Replace(name)
 	if !shellName().MatchString(name) {
 		return "", fmt.Errorf("%s is not the name of a variable", shown(name))
 	}
-	return strings.ToUpper(name), nil
+	return name, nil
 }
 
 // path returns the names that lead to an entry's value in the file.
@@ -99,7 +99,7 @@ func (w *NestedWriter) path(e keyspace.Entry) ([]string, error) {
 		return []string{strings.Join(path, ".")}, nil
 	case w.format == Env:
 		variable, err := VariableName(name)
-		return []string{variable}, err
+		return []string{strings.ToUpper(variable)}, err
 	case len(path) >= depthMax:
 		return nil, fmt.Errorf("the nesting would be deeper than %d levels", depthMax)
 	}

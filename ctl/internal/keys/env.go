@@ -9,13 +9,12 @@ import (
 	"os/signal"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/coordination"
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
-	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -26,32 +25,30 @@ const envHelp = `Run COMMAND with the keys below each PREFIX as environment vari
 /app/db/host becomes DB_HOST: capitals, with _ for each / . and -. The PREFIX /app means /app/.
 All keys are read at one revision. COMMAND then replaces this process, and sees no later change.
 
+With --restart, env stays, and passes signals on as "holdfast register" does. After a change of
+the variables, COMMAND's processes get SIGTERM, and COMMAND starts again once all have exited.
+An outage or a refused change leaves COMMAND running. If COMMAND exits by itself, so does env.
+
 Whoever can write below PREFIX controls COMMAND, because many variables make a program load
 code. COMMAND also inherits this environment, except for the store's password or token.
 
-COMMAND doesn't start if a key has no valid name or a binary value, or if two keys have one
-name. Unless --override names the variable, a key can't replace an inherited variable, or set
-LD_*, DYLD_*, HOLDFAST_* or ETCDCTL_*.
+A key without a valid name or with a binary value is refused, and so are two keys with one name.
+Unless --override names the variable, a key can't replace an inherited variable or that of an
+earlier PREFIX, or set LD_*, DYLD_*, HOLDFAST_* or ETCDCTL_*.
 
 Exit codes: that of COMMAND. Before COMMAND starts: 1 a prefix has no keys or can't be read,
 64 invalid command line, 65 a key is refused, 69 the cluster is unavailable, 126 or 127
 COMMAND can't start.`
 
-// reservedVariables begin the names that load libraries, or that could send inherited credentials to another server.
-var reservedVariables = []string{"LD_", "DYLD_", "HOLDFAST_", "ETCDCTL_"}
-
-// environmentBytesMax is Linux's highest limit for an environment. It ends the read of a mistaken prefix early.
-const environmentBytesMax = 6 << 20
-
 type envFlags struct {
 	conn.Flags
 	override   []string
 	allowEmpty bool
+	keepCase   bool
+	restart    coordination.Restarter
 
-	variables []string          // NAME=VALUE
-	keyOf     map[string]string // by variable name
-	bytes     int               // of variables
-	largest   keyspace.Entry
+	prefixes keyspace.Selection
+	words    []string // of COMMAND
 }
 
 func newEnv() *cobra.Command {
@@ -61,12 +58,15 @@ func newEnv() *cobra.Command {
 		Short: "Run a command with a prefix's keys as environment variables",
 		Long:  envHelp,
 		Example: `  holdfast env /app/ -- ./server
-  holdfast env /shared/ /app/ --override PORT -- sh -c 'echo "$DB_HOST:$PORT"'`,
+  holdfast env /app/ --restart -- ./server
+  holdfast env /shared/ /app/ --override PORT -- sh -c 'echo "$DB_HOST:$PORT"'   # /app/port wins`,
 		Args: f.checkArgs,
 		RunE: cli.Run(f.run),
 	}
 	f.Bind(cmd)
-	cmd.Flags().StringSliceVar(&f.override, "override", nil, "let keys set the inherited or reserved variables with these `NAMES`, separated by commas")
+	f.restart.Bind(cmd)
+	cmd.Flags().StringSliceVar(&f.override, "override", nil, "let keys set these inherited or reserved `NAMES`, and a later PREFIX replace them; separated by commas")
+	cmd.Flags().BoolVar(&f.keepCase, "keep-case", false, "don't change names to capitals, as for http_proxy")
 	cmd.Flags().BoolVar(&f.allowEmpty, "allow-empty", false, "run COMMAND even if a prefix has no keys")
 	return cmd
 }
@@ -84,37 +84,39 @@ func (f *envFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	case slices.ContainsFunc(args[:dash], guard.IsRoot): // as from a script's unset variable
 		return errors.New("a PREFIX names nothing, so the command would get every application's keys: pass a prefix such as /app/")
 	}
-	return nil
+	return f.restart.CheckFlags()
 }
 
 func (f *envFlags) run(cmd *cobra.Command, args []string) error {
-	prefixes := args[:cmd.ArgsLenAtDash()]
-	words := args[cmd.ArgsLenAtDash():]
+	for _, prefix := range args[:cmd.ArgsLenAtDash()] {
+		f.prefixes = append(f.prefixes, keyspace.Scope{Key: asFolder(prefix), Prefix: true})
+	}
+	f.words = args[cmd.ArgsLenAtDash():]
 	f.ReserveInput()
+	if f.restart.Enabled {
+		return f.restart.Run(cmd, &f.Flags, f.prefixes, func(ctx context.Context, store keyspace.Store) (coordination.Settings, error) {
+			return f.read(ctx, store)
+		})
+	}
 	config, err := f.Config(cmd.Context())
 	if err != nil {
 		return err
 	}
-	err = withStore(cmd.Context(), &f.Flags, config, func(ctx context.Context, store keyspace.Store) error {
-		return f.read(ctx, store, prefixes)
+	var v *variables
+	err = withStore(cmd.Context(), &f.Flags, config, func(ctx context.Context, store keyspace.Store) (err error) {
+		v, err = f.read(ctx, store)
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	for _, variable := range f.variables {
-		if path, ok := strings.CutPrefix(variable, "PATH="); ok {
-			_ = os.Setenv("PATH", path) // for the search of the program; fails only for binary data
-		}
+	program, err := v.Command()
+	if err != nil {
+		return err
 	}
-	if _, err := exec.LookPath(words[0]); err != nil {
-		return cli.StartError(err)
-	}
-	program := exec.Command(words[0], words[1:]...)
-	program.Env = append(conn.WithoutSecrets(os.Environ()), f.variables...)
 	err = become(program)
 	if platform.Is(err, syscall.E2BIG) {
-		return cli.ExitWith(cli.ExitNotExecutable, fmt.Errorf("the variables (%s) exceed this system's limit, which on Linux is 128 KiB for one variable: move large values, such as that of %s (%s), out of the prefix",
-			cli.BytesText(int64(f.bytes)), keyspace.Text(f.largest.Key), cli.BytesText(int64(len(f.largest.Value)))))
+		return v.sizeError()
 	}
 	return err
 }
@@ -125,62 +127,6 @@ func asFolder(prefix string) string {
 		return prefix + "/"
 	}
 	return prefix
-}
-
-// read collects the variables of all prefixes at one revision.
-func (f *envFlags) read(ctx context.Context, store keyspace.Store, prefixes []string) (err error) {
-	f.keyOf = map[string]string{}
-	var revision int64
-	for _, prefix := range prefixes {
-		prefix = asFolder(prefix)
-		before := len(f.variables)
-		revision, err = store.Scan(ctx, keyspace.Scope{Key: prefix, Prefix: true}, revision, func(e keyspace.Entry) error {
-			if err := f.add(e.Key[len(prefix):], e); err != nil {
-				return cli.ExitWith(cli.ExitData, fmt.Errorf("the key %s can't be a variable: %w", keyspace.Text(e.Key), err))
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		if len(f.variables) == before && !f.allowEmpty {
-			return fmt.Errorf(`the prefix %s has no keys: check the prefix with "holdfast ls", or pass --allow-empty`, keyspace.Text(prefix))
-		}
-	}
-	return nil
-}
-
-// add makes a variable of an entry. No error has the value, which may be a secret.
-func (f *envFlags) add(suffix string, e keyspace.Entry) error {
-	if e.Value == "" && strings.HasSuffix(e.Key, "/") { // a folder, as imported from Consul
-		return nil
-	}
-	name, err := keyfile.VariableName(suffix)
-	if err != nil {
-		return fmt.Errorf("%w; rename the key, or move the key out of the prefix", err)
-	}
-	_, inherited := os.LookupEnv(name)
-	reserved := slices.ContainsFunc(reservedVariables, func(start string) bool { return strings.HasPrefix(name, start) })
-	allowed := slices.Contains(f.override, name)
-	f.bytes += len(name) + len(e.Value)
-	switch {
-	case f.keyOf[name] != "":
-		return fmt.Errorf("the key %s also has the name %s; rename or delete one of the keys", keyspace.Text(f.keyOf[name]), name)
-	case inherited && !allowed:
-		return fmt.Errorf("%s is already set; unset the variable, or pass --override %[1]s", name)
-	case reserved && !allowed:
-		return fmt.Errorf("%s selects a program's libraries or cluster; delete the key, or pass --override %[1]s", name)
-	case !keyspace.IsText(e.Value):
-		return errors.New("the value is binary data; store the value in base64, or move the key out of the prefix")
-	case f.bytes > environmentBytesMax:
-		return fmt.Errorf("the variables would exceed %d MiB; check the prefix", environmentBytesMax>>20)
-	}
-	if len(e.Value) >= len(f.largest.Value) {
-		f.largest = e
-	}
-	f.keyOf[name] = e.Key
-	f.variables = append(f.variables, name+"="+e.Value)
-	return nil
 }
 
 // become replaces this process with program. Windows can't do that, so there this process waits for the program.

@@ -20,21 +20,24 @@ func TestEnvRefusals(t *testing.T) {
 		must(c.Put(t.Context(), "huge/"+name, strings.Repeat("x", 1<<20)))
 	}
 	for prefixes, want := range map[string]string{
-		"twice/":                "twice/DB_PORT also has the name DB_PORT",
-		"a/ b/ --override X":    "a/x also has the name X",
-		"digit/":                "1st is not the name",
-		"space/":                "a b is not the name",
-		"path/ --override HOME": "--override PATH",
-		"loader/":               "--override LD_PRELOAD",
-		"mac/":                  "--override DYLD_X",
-		"cluster/":              "--override ETCDCTL_ENDPOINTS",
-		"nul/":                  "binary data",
-		"huge/":                 "exceed 6 MiB",
+		"twice/":                    "twice/DB_PORT also has the name DB_PORT",
+		"twice/ --override DB_PORT": "rename or delete",
+		"a/ b/":                     "to let the later prefix win, pass --override X",
+		"twice/ --restart":          "also has the name",
+		"digit/":                    "1st is not the name",
+		"space/":                    "a b is not the name",
+		"path/ --override HOME":     "--override PATH",
+		"loader/":                   "--override LD_PRELOAD",
+		"mac/":                      "--override DYLD_X",
+		"cluster/":                  "--override ETCDCTL_ENDPOINTS",
+		"nul/":                      "binary data",
+		"huge/":                     "exceed 6 MiB",
 	} {
 		holdfast.Expect(t, "env "+prefixes+" -- false", cli.ExitData, want)
 	}
 	holdfast.Expect(t, "env a/ app -- false", cli.ExitNo, "the prefix app/ has no keys")
 	holdfast.Expect(t, "env / -- false", cli.ExitUsage, "names nothing")
+	holdfast.Expect(t, "env a/ --kill-after 1 -- false", cli.ExitUsage, "add --restart")
 	holdfast.Expect(t, "env a/ false", cli.ExitUsage, "no command follows")
 	holdfast.Expect(t, "env a/ -- /no/such/program", cli.ExitNoCommand)
 	if os.Getpagesize() == 4096 { // the limit for one variable is 32 pages

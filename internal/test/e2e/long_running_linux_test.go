@@ -159,6 +159,11 @@ func registersAgain(t *testing.T, s *stage, _ *shellJob) {
 	poll.Until(t, "a new registration", registered)
 }
 
+func restartsAfterChange(t *testing.T, s *stage, j *shellJob) {
+	s.write(t, "settings/x", "again", 1)
+	j.prints(t, "started again")
+}
+
 func archivesCurrent(t *testing.T, s *stage, j *shellJob) {
 	poll.Within(t, poll.Limit, func() error {
 		if out, _ := holdfast(t, "kv", "history", "k", "--archive", filepath.Join(s.dir, "archive")); !strings.Contains(out, "current") {
@@ -224,6 +229,7 @@ var longRunning = []struct {
 	{"lease keep-alive", "lease keep-alive $LEASE", "renewed", -1, renewsUntilRevoked,
 		fates{"restore": quits(1, "was revoked"), "password": quits(1, wrongPassword)}},
 	{"register", "register web/a here --ttl $TTL -- sleep 3600", "registered web/a", 143, registersAgain, fates{"password": shows(wrongPassword)}},
+	{"env", "env settings/ --allow-empty --restart -- sh -c 'echo \"started $X\"; exec sleep 3600'", "started", 143, restartsAfterChange, fates{"password": shows(wrongPassword)}},
 	{"backup", "backup --follow archive", "following", 0, archivesCurrent, fates{"password": quits(1, wrongPassword)}},
 	{"console", "console --listen 127.0.0.1:0", "Open this URL", 0, pageShows("current"), fates{"password": pageShows("does not accept the console's login")}},
 	{"status", "status --watch=1s -o json", `"leader"`, 0, redraws(`"leader"`), fates{"password": quits(1, wrongPassword)}},

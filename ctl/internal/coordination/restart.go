@@ -1,0 +1,213 @@
+package coordination
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
+	"github.com/holdfast-db/holdfast/internal/base/logpipe"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+// settleTime is the pause before a read of the settings, so that a burst of changes causes one restart.
+const settleTime = 100 * time.Millisecond
+
+// Settings are the result of one read of a command's keys.
+type Settings interface {
+	// Command returns the command with these settings in its environment, or the reason why they are refused.
+	Command() (*exec.Cmd, error)
+	// Try returns the reason why the system would refuse a result of Command, without starting that command.
+	Try(context.Context, *exec.Cmd) error
+}
+
+// Restarter is the supervisor of env --restart. It replaces a command whenever the command's environment changes.
+type Restarter struct {
+	Enabled   bool
+	killAfter duration
+
+	wrapper
+	latest  atomic.Pointer[exec.Cmd] // from the last settings that were accepted; never started itself
+	changed chan struct{}            // signaled after an update of latest
+	link    *os.File                 // to an enclosing register, or nil
+	unacked int                      // the number of serviceStops that register has yet to echo
+}
+
+// Bind adds the flags to cmd.
+func (r *Restarter) Bind(cmd *cobra.Command) {
+	r.killAfter.Duration = 30 * time.Second
+	cmd.Flags().BoolVar(&r.Enabled, "restart", false, "stop and restart COMMAND when its variables change")
+	cmd.Flags().Var(&r.killAfter, "kill-after", "with --restart: time from SIGTERM to SIGKILL in a restart; 0 for no limit")
+}
+
+// CheckFlags refuses flags that would have no effect.
+func (r *Restarter) CheckFlags() error {
+	if r.killAfter.given && !r.Enabled {
+		return errors.New("--kill-after limits a restart: add --restart, or omit --kill-after")
+	}
+	return nil
+}
+
+// Run supervises the command until the command exits by itself or after a signal. read returns the settings in scopes
+// at one revision, and may be called concurrently. An error before the first start is final, because the flags may be wrong.
+func (r *Restarter) Run(cmd *cobra.Command, flags *conn.Flags, scopes keyspace.Selection, read func(context.Context, keyspace.Store) (Settings, error)) (err error) {
+	ctx, cancel := context.WithCancel(cmd.Context())
+	defer cancel()
+	r.link = platform.ParentLink()
+	r.log = logpipe.New(cmd.ErrOrStderr(), nil)
+	defer func() { r.endIfInterrupted(err) }()
+	c, err := newCluster(ctx, flags, r.log)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	load := func(ctx context.Context, client *clientv3.Client) (Settings, error) {
+		return read(ctx, keyspace.Store{Client: client, Timeout: flags.Timeout})
+	}
+	settings, err := sendFirst(ctx, c, load)
+	if err != nil {
+		return flags.ExplainRefusal(err)
+	}
+	first, err := settings.Command()
+	if err != nil {
+		return err
+	}
+	if err := settings.Try(ctx, first); err != nil {
+		return err
+	}
+	r.latest.Store(first)
+	r.changed = make(chan struct{}, 1)
+	r.catchSignals()
+	go r.follow(ctx, c, scopes, load)
+	for again := true; again; {
+		if again, err = r.runLatest(); err != nil {
+			return err
+		}
+	}
+	return cli.ExitSilently(r.code)
+}
+
+// follow keeps r.latest current, until ctx ends. Events only prompt a read, so the settings of several scopes always have
+// one revision, and an outage, a compaction or a restore can't hide a change.
+func (r *Restarter) follow(ctx context.Context, c *cluster, scopes keyspace.Selection, load request[Settings]) {
+	var reported string
+	_ = c.await(ctx, scopes, func() (bool, error) {
+		ctxtime.Sleep(ctx, settleTime)
+		var next *exec.Cmd
+		settings, err := send(ctx, c, load)
+		if err == nil {
+			next, err = settings.Command()
+		}
+		if err == nil && !slices.Equal(next.Env, r.latest.Load().Env) {
+			err = settings.Try(ctx, next)
+		}
+		switch {
+		case err == nil:
+			reported = ""
+			r.latest.Store(next)
+			notify(r.changed)
+		case ctx.Err() == nil && err.Error() != reported:
+			reported = err.Error()
+			r.logf("the command keeps its variables: %v", c.flags.ExplainRefusal(err))
+		}
+		return false, nil
+	})
+}
+
+// runLatest runs one instance of the command. If again is true, no process of that instance remains.
+func (r *Restarter) runLatest() (again bool, err error) {
+	current := r.latest.Load()
+	r.command = &exec.Cmd{Path: current.Path, Args: current.Args, Env: slices.Clone(current.Env)}
+	if err := r.startJob(); err != nil {
+		return false, err
+	}
+	defer r.job.Close()
+	_, _ = r.link.Write([]byte{serviceStarted})
+	for r.exitedAt.IsZero() || r.relayed {
+		select {
+		case received := <-r.signals:
+			r.forward(received.(syscall.Signal))
+		case code := <-r.job.Exited:
+			r.commandExited(code)
+		case <-r.job.CtrlC:
+			r.announceStop()
+		case <-r.changed:
+			if names := changedVariables(current.Env, r.latest.Load().Env); names != "" && !r.stopping {
+				r.logf("restarting the command after a change of %s", names)
+				r.stopJob()
+				return !r.stopping, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+// stopJob returns when all processes of the command have exited, including its daemons.
+func (r *Restarter) stopJob() {
+	r.announceStop()
+	due := syscall.SIGTERM
+	r.job.Signal(due)
+	var deadline <-chan time.Time
+	if r.killAfter.Duration > 0 {
+		deadline = time.After(r.killAfter.Duration)
+	}
+	for r.exitedAt.IsZero() || r.relayed || r.job.Running() || r.job.SignalStrays(due, true) {
+		select {
+		case <-deadline:
+			r.logf("the command still runs %v after SIGTERM (--kill-after): killing the command", r.killAfter.Duration)
+			due = syscall.SIGKILL
+			r.job.Signal(due)
+			r.job.SignalStrays(due, true)
+		case received := <-r.signals:
+			if received == syscall.SIGTERM || received == syscall.SIGINT { // the next instance needs no signal to reload
+				r.forward(received.(syscall.Signal))
+			}
+		case code := <-r.job.Exited:
+			r.commandExited(code)
+		case <-time.After(leftoverPollMax):
+		}
+	}
+}
+
+// announceStop lets an enclosing register delete its key. Without such a register, each call on the link fails at once.
+func (r *Restarter) announceStop() {
+	_ = r.link.SetDeadline(time.Now().Add(2 * withdrawWait))
+	defer r.link.SetDeadline(time.Time{})
+	if _, err := r.link.Write([]byte{serviceStops}); err == nil {
+		n, _ := io.ReadFull(r.link, make([]byte, r.unacked+1))
+		r.unacked += 1 - n
+	}
+}
+
+// changedVariables lists the names that differ between two environments. It omits the values, which may be secrets.
+func changedVariables(old, current []string) string {
+	balance := map[string]int{}
+	for _, variable := range old {
+		balance[variable]--
+	}
+	for _, variable := range current {
+		balance[variable]++
+	}
+	var names []string
+	for variable, n := range balance {
+		if n != 0 {
+			name, _, _ := strings.Cut(variable, "=")
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
+}

@@ -1,0 +1,211 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+)
+
+// webArgument makes the test binary run webServer.
+const webArgument = "run-web-server"
+
+func init() {
+	if len(os.Args) == 2 && os.Args[1] == webArgument {
+		fmt.Println("web:", webServer())
+		os.Exit(3)
+	}
+}
+
+// webServer serves $GREETING until SIGTERM. Just before it opens and closes its port, the server asks the store whether
+// the key web/a exists. It opens the port only after a read of the pipe "gate", and exits only after a second read.
+func webServer() error {
+	alone, err := syscall.Open("instance", syscall.O_CREAT, 0o600)
+	if err != nil || syscall.Flock(alone, syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+		return errors.New("two instances overlap")
+	}
+	stop, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer cancel()
+	store, err := clientv3.New(clientv3.Config{Endpoints: []string{os.Getenv("SURVIVOR")}})
+	if err != nil {
+		return err
+	}
+	report := func(event string) {
+		resp, err := store.Get(context.Background(), "web/a")
+		fmt.Printf("%s %s: error %v, listed %v\n", os.Getenv("GREETING"), event, err, err == nil && resp.Count > 0)
+	}
+	_ = os.WriteFile("pid", fmt.Append(nil, os.Getpid()), 0o600) // the test reads the file
+	fmt.Println(os.Getenv("GREETING"), "starts")
+	_, _ = os.ReadFile("gate")
+	report("opens")
+	port, err := net.Listen("tcp", os.Getenv("ADDRESS"))
+	if err != nil {
+		return err
+	}
+	go http.Serve(port, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, os.Getenv("GREETING"), " ", os.Getenv("NAME"))
+	}))
+	<-stop.Done()
+	report("closes")
+	port.Close()
+	_, _ = os.ReadFile("gate")
+	return errors.New("stopped")
+}
+
+// webService is webServer under register --check and env --restart.
+type webService struct {
+	*shellJob
+	t            *testing.T
+	store        *clientv3.Client
+	dir, address string
+}
+
+func (s *webService) openGate() {
+	poll.Until(s.t, "a reader of the gate", func() bool {
+		gate, err := os.OpenFile(filepath.Join(s.dir, "gate"), os.O_WRONLY|syscall.O_NONBLOCK, 0)
+		return err == nil && gate.Close() == nil
+	})
+}
+
+func (s *webService) awaitListed(want bool) {
+	s.t.Helper()
+	poll.Within(s.t, poll.Limit, func() error {
+		if resp, err := s.store.Get(patient(s.t), "web/a"); err != nil || (resp.Count > 0) != want {
+			return fmt.Errorf("got %v, %v; want listed %v:\n%s", resp, err, want, &s.out)
+		}
+		return nil
+	})
+}
+
+// starts lets a new instance open its port after a failed check, and requires the response of that instance.
+func (s *webService) starts(greeting, name string) {
+	s.t.Helper()
+	s.prints(s.t, greeting+" starts")
+	checks := func() int64 { return must(os.Stat(filepath.Join(s.dir, "checks")))(s.t).Size() }
+	before := checks()
+	poll.Until(s.t, "a whole check", func() bool { return checks() >= before+2 })
+	s.openGate()
+	s.prints(s.t, greeting+" opens: error <nil>, listed false")
+	s.awaitListed(true)
+	resp := must(http.Get("http://" + s.address))(s.t)
+	defer resp.Body.Close()
+	if got := string(must(io.ReadAll(resp.Body))(s.t)); got != greeting+" "+name {
+		s.t.Fatalf("the server responds %q", got)
+	}
+}
+
+func (s *webService) stops(greeting string) {
+	s.t.Helper()
+	s.prints(s.t, greeting+" closes: error <nil>, listed false")
+	s.openGate()
+}
+
+func (s *webService) signalServer(signal syscall.Signal) {
+	pid := must(strconv.Atoi(string(must(os.ReadFile(filepath.Join(s.dir, "pid")))(s.t))))(s.t)
+	must(0, syscall.Kill(pid, signal))(s.t)
+}
+
+func (s *webService) configure(greeting, name string) {
+	must(s.store.Txn(patient(s.t)).Then(clientv3.OpPut("/shared/greeting", greeting), clientv3.OpPut("/app/name", name)).Commit())(s.t)
+}
+
+func TestServiceIsListedOnlyWhileItServes(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	const (
+		register = `"$H" register web/a "$ADDRESS" --ttl 1h --check-interval 0.2 --check 'echo >>checks; curl -fsS --noproxy "*" "$ADDRESS"' -- `
+		env      = `"$H" env /shared/ /app/ --restart --kill-after 0 -- `
+	)
+	for name, wrappers := range map[string]string{"register first": register + env, "env first": env + register} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cluster := startCluster(t, 3)
+			leader := leaderOf(t, cluster)
+			survivor := cluster.Members[0]
+			if survivor == leader {
+				survivor = cluster.Members[1]
+			}
+			s := &webService{t: t, store: connect(t, survivor.ClientURL), dir: t.TempDir(), address: proc.UnusedAddress(t)}
+			must(0, syscall.Mkfifo(filepath.Join(s.dir, "gate"), 0o600))(t)
+			s.configure("hello", "ann")
+			s.shellJob = startJob(t, s.dir, `: >checks; exec `+wrappers+`"$WEB" `+webArgument, false, "WEB="+must(os.Executable())(t),
+				"ADDRESS="+s.address, "SURVIVOR="+survivor.ClientURL, "HOLDFAST_ENDPOINTS="+leader.ClientURL+","+survivor.ClientURL)
+			s.starts("hello", "ann")
+
+			s.configure("bonjour", "bob")
+			s.stops("hello")
+			s.starts("bonjour", "bob")
+
+			s.signalServer(syscall.SIGSTOP)
+			s.awaitListed(false)
+			s.prints(t, "no result within 5s")
+			s.signalServer(syscall.SIGCONT)
+			s.awaitListed(true)
+
+			listing := must(s.store.Get(patient(t), "web/a"))(t).Kvs[0]
+			must(0, leader.Kill())(t)
+			poll.Until(t, "a new leader", func() bool { _, err := s.store.Put(patient(t), "other", ""); return err == nil })
+			if now := must(s.store.Get(patient(t), "web/a"))(t).Kvs; len(now) == 0 || now[0].ModRevision != listing.ModRevision {
+				t.Errorf("after the election, %v has become %v", listing, now)
+			}
+			s.configure("hola", "eva")
+			s.stops("bonjour")
+			s.starts("hola", "eva")
+
+			must(0, s.cmd.Process.Signal(syscall.SIGTERM))(t)
+			s.stops("hola")
+			s.exits(t, 3)
+			s.awaitListed(false)
+			if out := s.out.String(); strings.Count(out, " starts") != 3 || strings.Contains(out, "overlap") {
+				t.Errorf("want three instances in turn:\n%s", out)
+			}
+		})
+	}
+}
+
+// Each instance reads the terminal, which then sends Ctrl-C to that instance alone.
+func TestServiceAtATerminal(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	const register, env = `"$H" register web/a here --ttl 1h -- `, `"$H" env /app/ --restart -- `
+	const program = `sh -c 'trap "echo draining; read line; exit" INT; echo "$NAME reads"; read line; echo "$NAME got $line"; while :; do sleep .1; done'`
+	for name, wrappers := range map[string]string{"register first": register + env, "env first": env + register} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := startCluster(t, 1).Members[0].ClientURL
+			s := &webService{t: t, store: connect(t, url)}
+			for _, name := range []string{"ann", "bob"} {
+				s.configure("", name)
+				if s.shellJob == nil {
+					s.shellJob = startJob(t, t.TempDir(), "set -m; "+wrappers+program+"; echo next step", true, "HOLDFAST_ENDPOINTS="+url)
+				}
+				s.prints(t, name+" reads")
+				must(s.keyboard.WriteString("text\n"))(t)
+				s.prints(t, name+" got text")
+				s.awaitListed(true)
+			}
+			must(s.keyboard.WriteString("\x03"))(t)
+			s.prints(t, "draining")
+			s.awaitListed(false)
+			must(s.keyboard.WriteString("\n"))(t)
+			poll.Until(t, "the exit", s.exited.Load)
+			if out := s.out.String(); strings.Count(out, " reads") != 2 || strings.Contains(out, "next step") {
+				t.Errorf("want two instances, and the end of the script:\n%s", out)
+			}
+		})
+	}
+}
