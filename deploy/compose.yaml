@@ -20,6 +20,8 @@ x-member: &member
 x-cluster: &cluster
   ETCD_INITIAL_CLUSTER: n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: compose
+  # Older history is discarded for good. Without a retention, old values fill the quota, and writes stop.
+  ETCD_AUTO_COMPACTION_RETENTION: 24h
 
 services:
   n1:

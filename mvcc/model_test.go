@@ -398,6 +398,9 @@ func (m *machine) checkSizes(t *rapid.T) {
 	for _, kv := range m.o.Find([]byte{0}, []byte{0}, m.o.Revision) {
 		wantLive += int64(len(kv.Key)+len(kv.Value)) + 64
 	}
+	if m.store.HistoryBytes() != m.o.QuotaBytes()-wantLive {
+		t.Fatalf("HistoryBytes is %d, want %d", m.store.HistoryBytes(), m.o.QuotaBytes()-wantLive)
+	}
 	if live != wantLive || live+history != m.o.QuotaBytes() {
 		t.Fatalf("%d live bytes and %d of history, want %d of %d", live, history, wantLive, m.o.QuotaBytes())
 	}

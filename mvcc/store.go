@@ -88,6 +88,9 @@ func (s *Store) CompactRevision() int64 { return s.compacted }
 // compaction reduces the size. The result is equal on all replicas at the same applied log index.
 func (s *Store) Bytes() int64 { return s.written - s.reclaimed }
 
+// HistoryBytes returns the part of Bytes that a compaction at the current revision would free.
+func (s *Store) HistoryBytes() int64 { return s.dead - s.reclaimed }
+
 // Written returns the total size of all versions that this Store has loaded or written, counted as for Bytes. It
 // never decreases.
 func (s *Store) Written() int64 { return s.written }

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -41,6 +43,29 @@ func TestNoSpaceIsDisarmedAfterCompaction(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+// An operator can block writes with an alarm for member 0. The member's own alarm is raised later, so its end shows that
+// the member has checked its size since.
+func TestOnlyTheOwnAlarmIsDisarmed(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	cli, ctx, own := c.client(), within(t, poll.Limit), c.members[0].MemberID()
+	for _, member := range []uint64{0, own + 1, own} {
+		raise := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: member, Alarm: pb.AlarmType_NOSPACE}
+		succeeds(t)(pb.NewMaintenanceClient(cli.ActiveConnection()).Alarm(ctx, raise))
+	}
+	var left []uint64
+	poll.Until(t, "the member to disarm its alarm", func() bool {
+		left = nil
+		for _, a := range c.members[0].Status().Alarms {
+			left = append(left, a.Member)
+		}
+		return !slices.Contains(left, own)
+	})
+	if !slices.Equal(left, []uint64{0, own + 1}) {
+		t.Errorf("the alarms of %x are left, want those of 0 and %x", left, own+1)
 	}
 }
 

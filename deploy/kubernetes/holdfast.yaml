@@ -100,6 +100,8 @@ spec:
               value: "holdfast-0=https://holdfast-0.holdfast-members.default.svc.cluster.local:2380,\
                 holdfast-1=https://holdfast-1.holdfast-members.default.svc.cluster.local:2380,\
                 holdfast-2=https://holdfast-2.holdfast-members.default.svc.cluster.local:2380"
+            # Older history is discarded for good. Without a retention, old values fill the quota, and writes stop.
+            - {name: ETCD_AUTO_COMPACTION_RETENTION, value: 24h}
             - {name: ETCD_LISTEN_PEER_URLS, value: "https://0.0.0.0:2380"}
             - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "https://$(ETCD_NAME).holdfast-members.default.svc.cluster.local:2380"}
             - {name: ETCD_LISTEN_CLIENT_URLS, value: "https://0.0.0.0:2379"}

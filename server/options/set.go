@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
@@ -291,6 +292,21 @@ func (s *Set) finish() {
 			s.Config.Warnings = append(s.Config.Warnings, w)
 		}
 	}
+	if w := s.durationAsRevisions(); w != "" {
+		s.Config.Warnings = append(s.Config.Warnings, w)
+	}
+}
+
+// durationAsRevisions returns a warning for a retention with a unit of time in the mode revision, or "". Like etcd, the
+// member takes the duration's nanoseconds for revisions.
+func (s *Set) durationAsRevisions() string {
+	retention := s.Config.AutoCompactionRetention
+	period, err := time.ParseDuration(retention)
+	if s.Config.AutoCompactionMode != "revision" || err != nil || period <= 0 {
+		return ""
+	}
+	return fmt.Sprintf("--auto-compaction-retention=%s keeps %d revisions in the mode revision, so the history may never be compacted; "+
+		"set --auto-compaction-mode=periodic, or give a number of revisions", retention, int64(period))
 }
 
 // otherDataDirs returns the directories that the member would have with the values in passedOver.

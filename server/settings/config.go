@@ -294,6 +294,7 @@ func DefaultConfig() Config {
 		AuthToken:                "simple",
 		BcryptCost:               10,
 		AuthTokenTTL:             300,
+		NoSpaceDisarmPercent:     80,
 		AutoCompactionMode:       "periodic",
 		AutoCompactionRetention:  "0",
 		PeerRelay:                true,

@@ -350,6 +350,9 @@ func (s *Settings) CheckpointInterval() time.Duration {
 // timeouts, so that a lease outlives the election of a leader that can renew it.
 func (s *Settings) LeaseTTLMin() int64 { return (int64(s.ElectionMS)*3/2 + 999) / 1000 }
 
+// DisarmBelow returns the size of the store below which the member disarms its NOSPACE alarm, 0 for never.
+func (s *Settings) DisarmBelow() int64 { return s.Quota() / 100 * int64(s.NoSpaceDisarmPercent) }
+
 // Quota returns the size that the store may reach, 0 for no bound.
 func (s *Settings) Quota() int64 {
 	switch {

@@ -64,7 +64,7 @@ func TestAdviceForEtcdctlUsers(t *testing.T) {
 		"snap sa":                                           "usage: holdfast snapshot save FILE",
 		"member re n1":                                      "use one of: list",
 		"endpoint nonsense":                                 "use one of: status",
-		"compact":                                           "usage: holdfast compaction REVISION",
+		"compact":                                           "usage: holdfast compaction {--keep N | REVISION}",
 		"make-mirror":                                       `"etcdctl make-mirror"`,
 		"history /app/x":                                    `"holdfast kv history KEY"`,
 	} {

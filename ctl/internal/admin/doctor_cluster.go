@@ -21,7 +21,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
-	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
@@ -30,7 +29,6 @@ const (
 	reachTimeout = 2 * time.Second
 	// clocksApartMax is what two clocks may differ by. Answers have whole seconds.
 	clocksApartMax = 3 * time.Second
-	quotaNear      = 0.85
 )
 
 // surveyCluster fills d.rows, and reports why they are incomplete if they are.
@@ -105,12 +103,7 @@ func (d *doctor) checkCluster(ctx context.Context) {
 // checkMember reports a member's notices, and the member itself if it has no problem.
 func (d *doctor) checkMember(r *memberStatus) {
 	name := "member " + r.label()
-	switch {
-	case r.State != "ok":
-	case r.quota > 0 && float64(r.DBBytes) > quotaNear*float64(r.quota):
-		d.add(levelWarning, name, fmt.Sprintf("%s of the %s quota is used", cli.BytesText(r.DBBytes), cli.BytesText(r.quota)),
-			"delete unneeded keys and run holdfast compaction REVISION, or raise --quota-backend-bytes if the machines have enough memory")
-	default:
+	if r.State == "ok" && !r.space().Near() {
 		d.add(levelOK, name, r.Role+" at revision "+fmt.Sprint(r.Revision), "")
 	}
 	for _, n := range r.Notices {

@@ -39,6 +39,7 @@ func judge(rows []memberStatus) {
 			}
 		}
 	}
+	noticeQuota(rows)
 }
 
 // set gives the row a state, and the advice for the condition that causes the state.
@@ -150,6 +151,9 @@ func (r *memberStatus) judgeClusterAlarm(rows []memberStatus) bool {
 			owner = rows[i].label()
 		}
 		r.set("alarm", reason.Condition{Code: a.Code, Text: fmt.Sprintf("%s was raised for %s%s", alarmName(a.Code), owner, alarmEffects[a.Code])})
+		if isNoSpace(a) {
+			r.Next = r.endNoSpace(rows)
+		}
 		return true
 	}
 	return false
@@ -246,41 +250,6 @@ func (r *memberStatus) linkedWith(other memberStatus) bool {
 func answered(r memberStatus) bool { return r.Role != unreachableRole }
 
 func memoryOnly(r memberStatus) bool { return r.has(reason.DataDirRemoved) }
-
-// judgeFull tells a used-up quota, which all members know of, from a full disk, which is the member's own affair.
-func (r *memberStatus) judgeFull(rows []memberStatus) {
-	alarm := reason.Alarm{Code: reason.AlarmNoSpace, Member: r.ID}
-	quota, known := r.quota > 0 && r.DBBytes >= r.quota, false
-	for _, other := range rows {
-		if other.ID != r.ID && answered(other) {
-			quota, known = slices.Contains(other.alarms, alarm), true
-			break
-		}
-	}
-	if r.reported && !r.has(reason.DiskFull) && !r.has(reason.DiskStalled) {
-		quota = true
-	}
-	switch {
-	case quota && r.DBBytes < r.quota/10*9:
-		r.Note = fmt.Sprintf("alarm NOSPACE: the quota has room (%s of %s are used), but the cluster refuses writes until the alarm is disarmed",
-			cli.BytesText(r.DBBytes), cli.BytesText(r.quota))
-		r.Next = "the data fits: holdfast alarm disarm"
-	case quota:
-		r.Note = "alarm NOSPACE: the quota is exhausted, and the cluster refuses writes"
-		if r.quota > 0 {
-			r.Note += fmt.Sprintf(" (%s of %s)", cli.BytesText(r.DBBytes), cli.BytesText(r.quota))
-		}
-		r.Next = advice.For(reason.AlarmNoSpace)
-	case known:
-		r.Note = "alarm NOSPACE: the member's disk is full; the other members accept writes"
-		r.Next = "free space on the member's disk, and the alarm clears automatically" + ifOwnData
-	default:
-		r.Note = "alarm NOSPACE: the member's disk is full, or the quota was exhausted"
-		r.Next = "free space on the member's disk, and the alarm clears automatically" + ifOwnData + "; if the disk has free space: holdfast alarm disarm"
-	}
-}
-
-const ifOwnData = "; if the member's own data fills the disk, delete keys and compact, or enlarge the volume"
 
 // label is how an operator calls a member.
 func (r *memberStatus) label() string {

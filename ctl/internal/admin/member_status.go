@@ -39,6 +39,8 @@ type memberStatus struct {
 	Next          string   `json:"next,omitempty"`
 	Notices       []notice `json:"notices,omitempty"`
 	SetAsideBytes int64    `json:"set_aside_bytes,omitempty"`
+	// Space is nil for etcd and release 0.10, and unless the member is serving.
+	Space *reason.Space `json:"space,omitempty"`
 	// Links is empty for etcd, and for members that don't report their links.
 	Links []reason.Link `json:"links,omitempty"`
 	// Certificates is empty without TLS, and for members that don't report their certificates.
@@ -160,7 +162,7 @@ func (r *memberStatus) addReport(report *reason.Report) {
 	r.Certificates, r.LeaderChange, r.Pause = report.Certificates, report.LeaderChange, report.Pause
 	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
 	if report.Serving {
-		r.usedBytes = &report.Bytes
+		r.usedBytes, r.Space = &report.Bytes, report.Space
 	}
 	if r.ID != "" {
 		r.Lineage = cmp.Or(r.Lineage, report.Lineage) // a proxy may drop the header

@@ -30,9 +30,9 @@ omitted, first those on which all members agree. --wide and a pipe get all colum
 
 The exit code is 69 if a member doesn't respond, has no leader or can't complete a
 linearizable read within --timeout, if an alarm is active, if disks are swapped, or if the
-endpoints belong to different clusters, lineages or leaders. Notices, such as set-aside
-data or a certificate that expires, don't change the exit code; in a script, check for them
-with "holdfast doctor".
+endpoints belong to different clusters, lineages or leaders. Notices, such as a quota that
+is 80% full or a certificate that expires, don't change the exit code; in a script, check for
+them with "holdfast doctor".
 
 The links between members are listed if any is one-way, relayed or down. Such a link is a
 warning, and doesn't change the exit code either. Nor do the lines about the last change of

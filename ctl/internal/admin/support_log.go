@@ -18,7 +18,7 @@ var keptFields = slices.Sorted(strings.FieldsSeq(`
 	election-timeout
 	endpoints entries entries-from entry error expected-duration expired file first-entry first-index first-revision
 	follower-compact-revision
-	follower-hash follower-peer-id follower-revision found-peers from hash-1 hash-2 heartbeat-interval hosts index
+	follower-hash follower-peer-id follower-revision forecast found-peers from hash-1 hash-2 heartbeat-interval history-bytes hosts index
 	initial-advertise-peer-urls initial-cluster initial-cluster-state initial-election-tick-advance interval ip-addresses
 	key-file keys last last-entry last-renewal last-revision leader-compact-revision leader-hash leader-id leader-priority leader-revision
 	lease-id lease-ttl left-out left_out level library limit

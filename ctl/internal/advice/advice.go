@@ -64,8 +64,8 @@ var ByCode = map[reason.Code]string{
 	reason.Refused:     "fix what the member reports, and start more of the other members",
 	reason.DiskStalled: "stop no other member, because this one completes no quorum; check the disk: holdfast bench fsync measures its latency",
 	reason.DiskFull: "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps. If the member's own data fills the disk, " +
-		"delete keys and run holdfast compaction REVISION, or enlarge the volume",
-	reason.MemoryFull: "delete keys and run holdfast compaction REVISION, or raise the memory limit of the members that are full; writes resume automatically" +
+		"delete keys and run holdfast compaction --keep 0, or enlarge the volume",
+	reason.MemoryFull: "delete keys and run holdfast compaction --keep 0, or raise the memory limit of the members that are full; writes resume automatically" +
 		"\nif a member with enough memory is down: start it, so that a quorum has memory",
 	reason.DataDirRemoved: "if a quorum of the others is healthy: restart the member, and it rejoins" +
 		"\notherwise keep it running, and save its memory with holdfast backup DIR, with all members in --endpoints. Then " + RestoreUnlessNewer("FILE", "the backup's revision"),
@@ -89,8 +89,8 @@ var ByCode = map[reason.Code]string{
 		"\non each member of the other sides: stop it, list all members in --initial-cluster, remove --force-new-cluster if it is set, and run holdfast recover --set-aside DIR" +
 		"\nthen start it with --initial-cluster-state=existing, after holdfast member add if the kept side doesn't list it",
 
-	reason.AlarmNoSpace: "see what fills the quota (holdfast du), delete keys (holdfast del PREFIX --prefix), compact their old versions (holdfast compaction REVISION --physical, with the revision that " +
-		"holdfast status shows afterwards), or raise --quota-backend-bytes on all members; then allow writes again: holdfast alarm disarm",
+	reason.AlarmNoSpace: "see what fills the quota (holdfast du), delete keys (holdfast del PREFIX --prefix), discard their old versions (holdfast compaction --keep 0), " +
+		"or raise --quota-backend-bytes on all members; then allow writes again: holdfast alarm disarm",
 	reason.AlarmCorrupt:  "holdfast status names the member whose data differs. Keep a copy of that data; once the member is replaced or removed: holdfast alarm disarm. If the alarm is the fence of a migration, run holdfast migrate finish or abort instead",
 	reason.AlarmConflict: "keep that member's data: it may have acknowledged writes that the cluster lacks, and holdfast salvage exports them. Once you have chosen a side: holdfast alarm disarm",
 

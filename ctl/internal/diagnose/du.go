@@ -84,8 +84,8 @@ func usageText(u *diagnosis.Usage) string {
 	case u.Total.HistoryBytes == 0:
 		page.WriteString("\nthese keys have no history, so a compaction would free none of their bytes\n")
 	default:
-		fmt.Fprintf(&page, "\na compaction would free %s of these keys, and discard the history of all keys: holdfast compaction %d\n",
-			cli.BytesText(u.Total.HistoryBytes), u.Revision)
+		fmt.Fprintf(&page, "\na compaction would free %s of these keys, and discard the history of all keys: holdfast compaction --keep 0\n",
+			cli.BytesText(u.Total.HistoryBytes))
 	}
 	return page.String()
 }

@@ -19,39 +19,53 @@ import (
 type compactionFlags struct {
 	conn.ClientFlags
 	revision      int64
+	keep          int64
+	relative      bool // --keep decides the revision
 	physical, yes bool
 }
 
 func newCompaction() *cobra.Command {
 	var f compactionFlags
 	cmd := &cobra.Command{
-		Use:     "compaction REVISION",
+		Use:     "compaction {--keep N | REVISION}",
 		Aliases: []string{"compact"},
 		Short:   "Discard the history before a revision, to free space",
-		Long: `Discard the overwritten and deleted values before REVISION, for all keys. Current values stay.
-Afterwards, no read, watch or "holdfast kv rollback" can use an earlier revision.
-"holdfast status" shows the current revision.
+		Long: `Discard the overwritten and deleted values of all keys, except those of the last N revisions,
+or those from REVISION on. Current values stay. Afterwards, no read, watch or
+"holdfast kv rollback" can use an earlier revision.
 
-The command says how many revisions it discards, and asks first at a terminal.`,
-		Example: `  holdfast compaction 5000
-  holdfast compaction 5000 --physical --yes`,
-		Args: func(cmd *cobra.Command, args []string) (err error) {
-			if err = cli.ExactArgs(1)(cmd, args); err == nil {
-				if f.revision, err = strconv.ParseInt(args[0], 10, 64); err != nil || f.revision < 0 {
-					err = fmt.Errorf("%q is not a revision", args[0])
-				}
-			}
-			if err != nil {
-				return fmt.Errorf(`%w; "holdfast status" shows the current revision`, err)
-			}
-			return nil
-		},
+The command says how many revisions it discards, and asks first at a terminal. With --keep,
+it also succeeds if there is nothing to discard.`,
+		Example: `  holdfast compaction --keep 1000
+  holdfast compaction --keep 0 --yes
+  holdfast compaction 5000 --physical`,
+		Args: f.readArgs,
 		RunE: cli.Run(f.run),
 	}
 	f.Bind(cmd)
+	cmd.Flags().Int64Var(&f.keep, "keep", 0, "keep `N` revisions before the current one; 0 discards all history")
 	cmd.Flags().BoolVar(&f.physical, "physical", false, "wait until the member has freed the space")
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "don't ask for confirmation at a terminal")
 	return cmd
+}
+
+func (f *compactionFlags) readArgs(cmd *cobra.Command, args []string) (err error) {
+	f.relative = cmd.Flags().Changed("keep")
+	switch {
+	case f.relative && len(args) > 0:
+		return errors.New("--keep and REVISION exclude each other: pass only one")
+	case f.keep < 0:
+		return fmt.Errorf("--keep is negative (%d): pass a number of revisions, or 0 to discard all history", f.keep)
+	case f.relative:
+		return nil
+	case len(args) != 1:
+		return cli.ExactArgs(1)(cmd, args)
+	}
+	f.revision, err = strconv.ParseInt(args[0], 10, 64)
+	if err != nil || f.revision < 0 {
+		return fmt.Errorf("%q is not a revision: pass a number, or --keep N to keep the last N revisions", args[0])
+	}
+	return nil
 }
 
 func (f *compactionFlags) run(cmd *cobra.Command, _ []string) error {
@@ -65,10 +79,13 @@ func (f *compactionFlags) run(cmd *cobra.Command, _ []string) error {
 	}
 	var loss string
 	if err := f.WithConfig(cmd.Context(), config, func(ctx context.Context, c *clientv3.Client) (err error) {
-		loss, err = f.describeLoss(ctx, keyspace.Store{Client: c, Timeout: f.Timeout})
+		loss, err = f.plan(ctx, keyspace.Store{Client: c, Timeout: f.Timeout})
 		return err
 	}); err != nil {
 		return err
+	}
+	if loss == "" && f.relative {
+		return out.Print(map[string]int64{"compacted_revision": f.revision}, "nothing to compact: the history begins at revision %d\n", f.revision)
 	}
 	if loss != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), loss)
@@ -81,20 +98,25 @@ func (f *compactionFlags) run(cmd *cobra.Command, _ []string) error {
 		opts = append(opts, clientv3.WithCompactPhysical())
 	}
 	return f.WithConfig(cmd.Context(), config, func(ctx context.Context, c *clientv3.Client) error {
-		if _, err := c.Compact(ctx, f.revision, opts...); errors.Is(err, rpctypes.ErrCompacted) {
+		_, err := c.Compact(ctx, f.revision, opts...)
+		switch overtaken := errors.Is(err, rpctypes.ErrCompacted); {
+		case overtaken && !f.relative:
 			return fmt.Errorf("%w: the history before revision %d is already discarded", err, f.revision)
-		} else if err != nil {
+		case err != nil && !overtaken:
 			return err
 		}
 		return out.Print(map[string]int64{"compacted_revision": f.revision}, "compacted revision %d\n", f.revision)
 	})
 }
 
-// describeLoss says which history the compaction discards. It returns "" if there is none.
-func (f *compactionFlags) describeLoss(ctx context.Context, s keyspace.Store) (string, error) {
+// plan sets the revision for --keep, and says which history the compaction discards. It returns "" if there is none.
+func (f *compactionFlags) plan(ctx context.Context, s keyspace.Store) (loss string, _ error) {
 	oldest, latest, err := s.Readable(ctx)
+	if f.relative {
+		f.revision = max(latest-f.keep, oldest)
+	}
 	switch {
-	case errors.Is(err, rpctypes.ErrPermissionDenied): // the member decides whether this user may compact
+	case errors.Is(err, rpctypes.ErrPermissionDenied) && !f.relative: // the member decides whether this user may compact
 		return fmt.Sprintf("Compaction discards all history before revision %d. Current values stay.", f.revision), nil
 	case err != nil:
 		return "", err
@@ -103,6 +125,6 @@ func (f *compactionFlags) describeLoss(ctx context.Context, s keyspace.Store) (s
 	case f.revision <= oldest:
 		return "", nil
 	}
-	return fmt.Sprintf("Compaction discards %s of history (%d to %d), and keeps %d (%d to %d). Current values stay.",
-		cli.Plural(f.revision-oldest, "revision"), oldest, f.revision-1, latest-f.revision+1, f.revision, latest), nil
+	return fmt.Sprintf("Compaction discards %s of history (%d to %d), and keeps %d before the current revision, %d. Current values stay.",
+		cli.Plural(f.revision-oldest, "revision"), oldest, f.revision-1, latest-f.revision, latest), nil
 }

@@ -21,3 +21,17 @@ func TestConfigShowPrintsWarnings(t *testing.T) {
 		t.Errorf("%v, standard error: %q", err, &warnings)
 	}
 }
+
+func TestConfigShowWarnsOfDurationAsRevisions(t *testing.T) {
+	for settings, warns := range map[string]bool{"revision 5m": true, "revision 1000": false, "revision 0": false, "periodic 5m": false} {
+		mode, retention, _ := strings.Cut(settings, " ")
+		var out, warnings strings.Builder
+		cmd := newConfigShow()
+		cmd.SetOut(&out)
+		cmd.SetErr(&warnings)
+		cmd.SetArgs([]string{"--auto-compaction-mode", mode, "--auto-compaction-retention", retention})
+		if err := cmd.Execute(); err != nil || strings.Contains(warnings.String(), "mode=periodic") != warns {
+			t.Errorf("%s: %v, standard error: %q", settings, err, &warnings)
+		}
+	}
+}

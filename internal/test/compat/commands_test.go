@@ -103,7 +103,8 @@ func TestClientVariablesStay(t *testing.T) {
 
 // changedDefaults maps a default of the release to its replacement. Each needs an upgrade step in the changelog.
 var changedDefaults = map[string]string{
-	`cors: "*"`: `cors: ""`, // any web page could read and delete the keys
+	`cors: "*"`:                      `cors: ""`,                        // any web page could read and delete the keys
+	"nospace-auto-disarm-percent: 0": "nospace-auto-disarm-percent: 80", // the outage outlasted its cause
 }
 
 // TestConfigurationFileStays wants the defaults of the release, and reads a file that spells them out: a member must

@@ -129,12 +129,15 @@ func TestWriteData(t *testing.T) {
 	}
 }
 
+// keepAlarms keeps the NOSPACE alarm that the stored data has, although the quota has room.
+const keepAlarms = "--nospace-auto-disarm-percent=0"
+
 // newMember lays out a cluster of one.
 func newMember(t *testing.T) *proc.Member {
 	t.Helper()
 	return proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 1, Args: []string{
 		"--initial-advertise-peer-urls=" + advertised, "--initial-cluster=n1=" + advertised,
-		"--bcrypt-cost=4", "--snapshot-catchup-entries=1",
+		"--bcrypt-cost=4", "--snapshot-catchup-entries=1", keepAlarms,
 	}}).Members[0]
 }
 

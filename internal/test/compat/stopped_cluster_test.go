@@ -84,7 +84,7 @@ func TestWriteCluster(t *testing.T) {
 func newSocketCluster(t *testing.T) *proc.Cluster {
 	return proc.NewForTest(t, proc.Options{
 		Binary: serverBinary, Members: 3,
-		Args: []string{"--initial-cluster=n1=unix://../peer1,n2=unix://../peer2,n3=unix://../peer3", "--bcrypt-cost=4"},
+		Args: []string{"--initial-cluster=n1=unix://../peer1,n2=unix://../peer2,n3=unix://../peer3", "--bcrypt-cost=4", keepAlarms},
 		Prepare: func(members []*proc.Member) {
 			for i, m := range members {
 				url := fmt.Sprint("unix://../peer", i+1)

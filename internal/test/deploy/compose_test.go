@@ -27,6 +27,9 @@ func TestCompose(t *testing.T) {
 		if !slices.Contains(cluster, name+"="+*s.Environment["ETCD_INITIAL_ADVERTISE_PEER_URLS"]) || *s.Environment["ETCD_NAME"] != name {
 			t.Errorf("%s is not in %q", name, cluster)
 		}
+		if s.Environment["ETCD_AUTO_COMPACTION_RETENTION"] == nil {
+			t.Errorf("%s never compacts", name)
+		}
 		if s.Image == "" || s.HealthCheck == nil || s.HealthCheck.Test[1] != "/usr/bin/holdfast" {
 			t.Errorf("%s lacks what the members share: %+v", name, s)
 		}

@@ -64,6 +64,7 @@ func Start(ctx context.Context, etcdBinary, holdfastBinary, dir string, ca *test
 // startServer demands no client certificate, whose name would replace the user of a request without a token.
 func startServer(ctx context.Context, binary, dir string, ca *testca.CA) (*proc.Cluster, error) {
 	o := proc.Options{Binary: binary, Members: 1, Dir: dir, Args: []string{"--unsafe-no-fsync", "--max-txn-ops=16", "--bcrypt-cost=4"}}
+	o.Env = []string{"ETCD_NOSPACE_AUTO_DISARM_PERCENT=0"} // alarms stay, as in etcd, which ignores the variable
 	var unwritten error
 	if ca != nil {
 		o.Scheme = "https"

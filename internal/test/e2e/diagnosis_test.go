@@ -74,7 +74,7 @@ func TestTopAndDuNameTheCulprit(t *testing.T) {
 	top, du := "top --interval=100ms --user=root:secret"+at, "du --user=root:secret"+at
 	wantReport(t, top, 0, `alice@\S+ +grpc-go/\S+ +30 +app/leak/29 +20\n`, `alice@\S+ +Put +\\x1bdenied +permission denied`, `app/churn .*space exceeded`)
 	wantReport(t, top+" --by=user --sort=watchers --limit=1", 0, `CLIENT.*\nalice .*\nand \d more row`)
-	wantReport(t, "status --user=root:secret"+at, 69, "holdfast du")
+	wantReport(t, "status --user=root:secret"+at, 69, "holdfast compaction --keep 0")
 	wantReport(t, du, 0, `SHARE\napp/ `, `\\x1b\[2J\\xff/ `, `MOST VERSIONS.*\napp/churn +\d\d `, `\(20 leases\)`)
 	for _, command := range []string{"top", "du"} {
 		wantReport(t, command+at, 1, "login required")

@@ -24,7 +24,10 @@ func TestQuotaRefusesWritesUntilSpaceIsFreed(t *testing.T) {
 	for name, binary := range map[string]string{"holdfast": serverBinary, "etcd": etcdBinary} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startBinary(t, binary, 3, "--quota-backend-bytes=53248")
+			c := proc.StartForTest(t, proc.Options{
+				Binary: binary, Members: 3, Args: []string{"--quota-backend-bytes=53248"},
+				Env: []string{"ETCD_NOSPACE_AUTO_DISARM_PERCENT=0"}, // the alarm stays, as in etcd, which ignores the variable
+			})
 			cli := connect(t, c.Endpoints()...)
 			lease := must(cli.Grant(patient(t), 3600))(t)
 			fillQuota(t, cli, 4096, func(int) string { return "k" })
@@ -34,6 +37,42 @@ func TestQuotaRefusesWritesUntilSpaceIsFreed(t *testing.T) {
 			freeSpace(t, c, lease.ID)
 		})
 	}
+}
+
+// TestFullClusterRecoversByTheCommandOfStatus has the default settings, except for a small quota.
+func TestFullClusterRecoversByTheCommandOfStatus(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	c := startCluster(t, 3, "--quota-backend-bytes=1000000")
+	first, third := c.Members[0], c.Members[2]
+	cli, at := connect(t, first.ClientURL), " --endpoints="+first.ClientURL
+	for range 17 {
+		must(cli.Put(patient(t), "k", strings.Repeat("x", 50_000)))(t)
+	}
+	catchUp(t, c.Members...)
+	wantReport(t, "status"+at, 0, `notice for n., n., n.: 831.2 KiB of the 976.6 KiB quota is used \(85%\), of which 782.3 KiB is history; .*writes stop`,
+		"→ discard the history: holdfast compaction --keep 0")
+	poll.Within(t, poll.Limit, func() error {
+		return mismatch(string(must(first.Log())(t)), `"warn".*the data is near the quota.*"history-bytes":\d+.*writes stop.*holdfast compaction --keep 0`)
+	})
+
+	fillQuota(t, cli, 50_000, func(int) string { return "k" })
+	awaitState(t, first, "n1", "full")
+	wantReport(t, "status"+at, 69, "holdfast compaction --keep 0\n +writes then resume")
+	wantReport(t, "compaction --keep 0"+at, 0)
+	retry(patient(t), t, func(ctx context.Context) error { return errorOf(cli.Put(ctx, "k", "v")) })
+
+	// Nobody disarms the alarm of a member that is down.
+	catchUp(t, third)
+	fillQuota(t, connect(t, third.ClientURL), 50_000, func(int) string { return "k" })
+	awaitState(t, first, "n3", "full")
+	check(t, third.Kill())
+	awaitState(t, first, "n1", "alarm")
+	wantReport(t, "status"+at, 69, "holdfast compaction --keep 0\n +then allow writes again: holdfast alarm disarm")
+	wantReport(t, "compaction --keep 0"+at, 0)
+	wantReport(t, "status"+at, 69, "NOSPACE was raised for n3.*\n +→ the data fits: holdfast alarm disarm")
+	wantReport(t, "alarm disarm"+at, 0)
+	must(cli.Put(patient(t), "k", "v"))(t)
 }
 
 // TestTinyQuota: with a quota of 5,120 bytes, less than etcd's empty file, puts of new keys end in the same error.

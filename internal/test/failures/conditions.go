@@ -65,7 +65,7 @@ func hangDisk(t *trial) func() {
 func raiseAlarm(t *trial) func() {
 	t.Retry("raise the alarm", t.target, func(ctx context.Context, c *clientv3.Client) error {
 		_, err := pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(ctx,
-			&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: t.Member(t.target).ID, Alarm: pb.AlarmType_NOSPACE})
+			&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE}) // no member disarms an alarm for member 0
 		return err
 	})
 	return func() {}

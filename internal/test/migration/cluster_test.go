@@ -59,6 +59,7 @@ func run(t *testing.T, path string, args ...string) string {
 func newCluster(t *testing.T, server, version string) *cluster {
 	t.Helper()
 	o := proc.Options{Binary: server, Members: *members, Dir: t.TempDir(), Args: []string{"--bcrypt-cost=4"}}
+	o.Env = []string{"ETCD_NOSPACE_AUTO_DISARM_PERCENT=0"} // alarms stay, as in etcd, which ignores the variable
 	c := &cluster{Cluster: must(proc.New(o))(t), t: t, version: version}
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -232,7 +232,8 @@ func TestNoAbortOnceWritesAreAccepted(t *testing.T) {
 		if report.Phase != "finished" || len(report.Next) == 0 {
 			t.Errorf("the report is %+v", report)
 		}
-		s.setAlarm(pb.AlarmRequest_ACTIVATE, pb.AlarmType_NOSPACE)
+		noSpace := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE} // no member disarms an alarm for member 0
+		must(pb.NewMaintenanceClient(s.client("root").ActiveConnection()).Alarm(patient(t), noSpace))(t)
 		s.exits(1, "rejects writes because of the alarm NOSPACE", "migrate", "finish", dir)
 
 		s.run(etcd)

@@ -59,6 +59,7 @@ func (m *Member) Report() reason.Report {
 			memoryConditions(&st), m.bootstrapConditions(&st), m.copyConditions()),
 	}
 	report.OpenPeerURLs, report.LeaderChange, report.Pause = m.auth.openPeerURLs, m.driver.leaders.report(), m.driver.pauses.report()
+	report.Space = new(m.Space())
 	// Don't use AllAlarms: it converts alarms to etcd's kinds, which turns state.AlarmConflict into CORRUPT.
 	alarms := st.Alarms
 	if own := (state.Alarm{Member: st.Member, Kind: state.AlarmNoSpace}); st.DiskFull && !slices.Contains(alarms, own) {

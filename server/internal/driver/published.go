@@ -20,6 +20,8 @@ type published struct {
 
 	term, applied     atomic.Uint64
 	revision, bytes   atomic.Int64
+	historyBytes      atomic.Int64
+	growth            atomic.Int64 // bytes per hour; see SetGrowth
 	compactRevision   atomic.Int64
 	keys              atomic.Int64
 	logBytes          atomic.Uint64
@@ -89,6 +91,7 @@ func (p *published) setState(s *state.State) (members bool) {
 		p.compactedAt.Store(time.Now().Unix())
 	}
 	p.bytes.Store(s.Bytes())
+	p.historyBytes.Store(s.Store().HistoryBytes())
 	p.keys.Store(s.Store().Keys())
 	p.applied.Store(s.AppliedIndex())
 	if known := p.alarms.Load(); known == nil || !slices.Equal(*known, s.Alarms()) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/health/capacity"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/api"
@@ -111,6 +112,21 @@ func (m *Member) head(now condition.Set) api.Head {
 		MemoryCapacity: m.memory().Capacity(),
 	}
 }
+
+// Space describes the use of the quota.
+func (m *Member) Space() reason.Space {
+	used := m.published.bytes.Load()
+	return reason.Space{
+		Quota:       m.set.Quota(),
+		Used:        used,
+		History:     min(m.published.historyBytes.Load(), used), // a compaction can come between the two loads
+		Growth:      m.published.growth.Load(),
+		DisarmBelow: m.set.DisarmBelow(),
+	}
+}
+
+// SetGrowth sets the field Growth of Space.
+func (m *Member) SetGrowth(bytesPerHour int64) { m.published.growth.Store(bytesPerHour) }
 
 // Status implements api.Backend.
 func (m *Member) Status() api.Status { return m.status(m.published.conditions.Load()) }

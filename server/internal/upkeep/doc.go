@@ -1,7 +1,8 @@
 // Package upkeep runs a member's background maintenance:
 //
 //   - the leader compacts history (compactor.go);
-//   - a member disarms its NOSPACE alarm when space is available again (space.go);
+//   - a member warns as it nears its quota (growth.go), and disarms its NOSPACE alarm when space is
+//     available again (space.go);
 //   - a member compares its data hash (corruption.go) and its state hash at a given index
 //     (states.go) with those of its peers.
 //

@@ -2,10 +2,13 @@ package upkeep
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
@@ -19,22 +22,14 @@ const (
 
 // disarmer decides when to disarm this member's alarm NOSPACE; it has no clock.
 //
-// The quota check raises the alarm (api.Service.checkQuota), and as in etcd it
-// stays until a client disarms it. With --nospace-auto-disarm-percent each
-// member disarms its own alarm once there is room again. The percentage is the
+// The quota check raises the alarm (api.Service.checkQuota). In etcd it stays
+// until a client disarms it. Here each member disarms its own alarm once there
+// is room again. The percentage of --nospace-auto-disarm-percent is the
 // hysteresis: the alarm is raised at the whole quota and disarmed at a part of
 // it, so that a store at its limit doesn't alternate between the two.
 type disarmer struct {
-	below       int64 // bytes
+	below       int64 // bytes; 0 if only clients disarm alarms
 	checksBelow int64 // checks in a row that found room
-}
-
-// newDisarmer returns nil if only clients disarm alarms.
-func newDisarmer(set *settings.Settings) *disarmer {
-	if set.NoSpaceDisarmPercent == 0 || set.Quota() == 0 {
-		return nil
-	}
-	return &disarmer{below: set.Quota() / 100 * int64(set.NoSpaceDisarmPercent)}
 }
 
 // shouldDisarm takes the result of a check: whether the alarm is raised, and
@@ -48,19 +43,42 @@ func (d *disarmer) shouldDisarm(raised bool, bytes int64) (disarm bool) {
 	return d.checksBelow >= spaceChecksMin
 }
 
-// autoDisarm disarms this member's NOSPACE when there is room again, until the
-// member stops. An alarm for another member, or for none in particular (0), stays.
-func (u *Upkeep) autoDisarm(d *disarmer) {
+// watchSpace checks the size of the store until the member stops.
+func (u *Upkeep) watchSpace() {
+	var meter growthMeter
+	var warner quotaWarner
+	d := &disarmer{below: u.set.DisarmBelow()}
 	for {
 		select {
 		case <-u.stopping:
 			return
 		case <-periodic.Next(spaceCheckInterval):
-			if bytes := u.member.Status().Bytes; d.shouldDisarm(u.hasNoSpace(), bytes) && u.disarm() {
-				u.log.Info("disarmed an alarm because the store has room again", "alarm", state.AlarmNoSpace.String(), "from", settings.Hex(u.set.Member), "bytes", bytes, "below", d.below)
-				d.checksBelow = 0
+			now, st := time.Now(), u.member.Status()
+			current := u.member.Condition()&(condition.NoLeader|condition.Joining|condition.CatchingUp) == 0
+			u.member.SetGrowth(meter.measure(sizeSample{now, st.Bytes, st.Compact}, current))
+			if space := u.member.Space(); current && warner.shouldWarn(now, space) {
+				u.warnOfQuota(space, st.NoSpace)
 			}
+			u.autoDisarm(d, st.Bytes)
 		}
+	}
+}
+
+func (u *Upkeep) warnOfQuota(space reason.Space, refusing bool) {
+	forecast := space.Forecast()
+	if refusing {
+		forecast = "writes have stopped"
+	}
+	u.log.Warn("the data is near the quota", "bytes", space.Used, "history-bytes", space.History, "quota-backend-bytes", space.Quota,
+		"forecast", forecast, "action", strings.ReplaceAll(space.Advice(), "\n", "; "))
+}
+
+// autoDisarm disarms this member's NOSPACE if there is room again. An alarm for another member, or for none in
+// particular (0), stays: another member can have a smaller quota, and an operator can block writes with such an alarm.
+func (u *Upkeep) autoDisarm(d *disarmer, bytes int64) {
+	if d.shouldDisarm(u.hasNoSpace(), bytes) && u.disarm() {
+		u.log.Info("disarmed an alarm because the store has room again", "alarm", state.AlarmNoSpace.String(), "from", settings.Hex(u.set.Member), "bytes", bytes, "below", d.below)
+		d.checksBelow = 0
 	}
 }
 

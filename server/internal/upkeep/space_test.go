@@ -9,7 +9,7 @@ import (
 // A raised alarm is disarmed after two checks in a row below the limit.
 func TestNoSpaceIsDisarmedBelowLimit(t *testing.T) {
 	s := &settings.Settings{Config: settings.Config{QuotaBytes: 1000, NoSpaceDisarmPercent: 80}}
-	d := newDisarmer(s)
+	d := &disarmer{below: s.DisarmBelow()}
 	for i, tt := range []struct {
 		raised bool
 		bytes  int64
@@ -25,11 +25,12 @@ func TestNoSpaceIsDisarmedBelowLimit(t *testing.T) {
 		}
 	}
 	for _, s := range []*settings.Settings{{Config: settings.Config{QuotaBytes: 1000}}, {Config: settings.Config{QuotaBytes: -1, NoSpaceDisarmPercent: 80}}} {
-		if newDisarmer(s) != nil {
+		if s.DisarmBelow() != 0 {
 			t.Errorf("%+v", s.Config)
 		}
 	}
-	if huge := newDisarmer(&settings.Settings{Config: settings.Config{QuotaBytes: 1<<63 - 1, NoSpaceDisarmPercent: 95}}); huge.below <= 0 {
-		t.Errorf("overflow: %d", huge.below)
+	huge := &settings.Settings{Config: settings.Config{QuotaBytes: 1<<63 - 1, NoSpaceDisarmPercent: 95}}
+	if huge.DisarmBelow() <= 0 {
+		t.Errorf("overflow: %d", huge.DisarmBelow())
 	}
 }

@@ -8,10 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
@@ -21,6 +23,10 @@ type Member interface {
 	Propose(ctx context.Context, body state.Body) (*state.Result, error)
 	View(ctx context.Context, linearizable bool) (*state.View, error)
 	Status() api.Status
+	Condition() condition.Set
+	// Space describes the use of the quota, with the growth that SetGrowth has set.
+	Space() reason.Space
+	SetGrowth(bytesPerHour int64)
 	Members() []state.Member
 	// Trusts reports whether a peer shares the member's history.
 	Trusts(peer uint64) bool
@@ -63,8 +69,8 @@ func (u *Upkeep) Run() {
 	if c := newCompactor(u.set.Compaction, time.Now()); c != nil {
 		u.work.Go(func() { u.autoCompact(c) })
 	}
-	if d := newDisarmer(u.set); d != nil {
-		u.work.Go(func() { u.autoDisarm(d) })
+	if u.set.Quota() > 0 {
+		u.work.Go(u.watchSpace)
 	}
 	if u.set.CorruptCheckTime > 0 || u.set.Gates["CompactHashCheck"] {
 		u.work.Go(u.checkCorruption)
