@@ -46,15 +46,17 @@ func TestNoSpaceIsDisarmedAfterCompaction(t *testing.T) {
 	}
 }
 
-// An operator can block writes with an alarm for member 0. The member's own alarm is raised later, so its end shows that
+// An operator can block writes with an alarm for member 0. The member's own alarm is raised last, so its end shows that
 // the member has checked its size since.
 func TestOnlyTheOwnAlarmIsDisarmed(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	cli, ctx, own := c.client(), within(t, poll.Limit), c.members[0].MemberID()
-	for _, member := range []uint64{0, own + 1, own} {
+	c := newCluster(t, 3)
+	cli, ctx := c.client(0), within(t, poll.Limit)
+	own, absent := c.members[0].MemberID(), c.members[2].MemberID()
+	noError(t, c.members[2].Stop())
+	for _, member := range []uint64{0, absent, own} {
 		raise := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: member, Alarm: pb.AlarmType_NOSPACE}
-		succeeds(t)(pb.NewMaintenanceClient(cli.ActiveConnection()).Alarm(ctx, raise))
+		poll.Within(t, poll.Limit, func() error { return failure(pb.NewMaintenanceClient(cli.ActiveConnection()).Alarm(ctx, raise)) })
 	}
 	var left []uint64
 	poll.Until(t, "the member to disarm its alarm", func() bool {
@@ -64,8 +66,9 @@ func TestOnlyTheOwnAlarmIsDisarmed(t *testing.T) {
 		}
 		return !slices.Contains(left, own)
 	})
-	if !slices.Equal(left, []uint64{0, own + 1}) {
-		t.Errorf("the alarms of %x are left, want those of 0 and %x", left, own+1)
+	slices.Sort(left)
+	if !slices.Equal(left, []uint64{0, absent}) {
+		t.Errorf("the alarms of %x are left, want those of 0 and %x", left, absent)
 	}
 }
 

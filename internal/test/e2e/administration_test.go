@@ -88,7 +88,7 @@ var clusterSpecific = regexp.MustCompile(`[0-9a-f]{12,} *`)
 
 // administer returns the standard output of each line of the runbook, on a member with a NOSPACE alarm.
 func administer(t *testing.T, program string) (outputs []string) {
-	endpoint := startCluster(t, 1, "--bcrypt-cost=4", "--quota-backend-bytes=100000", "--nospace-auto-disarm-percent=0").Endpoints()[0]
+	endpoint := startKeepingAlarms(t, serverBinary, 1, "--bcrypt-cost=4", "--quota-backend-bytes=100000").Endpoints()[0]
 	c := connect(t, endpoint)
 	id := must(c.Put(patient(t), "k", "v"))(t).Header.MemberId
 	if _, err := c.Put(patient(t), "large", strings.Repeat("x", 200_000)); err == nil {

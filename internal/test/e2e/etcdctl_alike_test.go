@@ -164,7 +164,7 @@ func sameOutput(t *testing.T, program, prefix, line string, code int) {
 func TestInspectionMatchesEtcdctl(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
-	endpoint, file := startCluster(t, 1, "--quota-backend-bytes=100000", "--nospace-auto-disarm-percent=0").Endpoints()[0], filepath.Join(t.TempDir(), "backup.db")
+	endpoint, file := startKeepingAlarms(t, serverBinary, 1, "--quota-backend-bytes=100000").Endpoints()[0], filepath.Join(t.TempDir(), "backup.db")
 	c, at := connect(t, endpoint), "--endpoints "+endpoint+" "
 	for i, key := range []string{"b", "a", "c", "a", "deleted"} {
 		must(c.Put(patient(t), key, fmt.Sprintf("\"%d\"\n\xff", i)))(t)

@@ -52,7 +52,7 @@ type events struct {
 }
 
 func (e *events) all(t *testing.T) {
-	e.operator = operator{T: t, cluster: startBinary(t, e.binary, 1)}
+	e.operator = operator{T: t, cluster: startKeepingAlarms(t, e.binary, 1)}
 	e.first = e.cluster.Members[0]
 	e.restore()
 	e.probeAndAlarm()

@@ -16,6 +16,13 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
+// startKeepingAlarms starts a cluster whose NOSPACE alarms stay until a client disarms them. etcd always does that, and
+// ignores the variable.
+func startKeepingAlarms(t *testing.T, binary string, members int, args ...string) *proc.Cluster {
+	t.Helper()
+	return proc.StartForTest(t, proc.Options{Binary: binary, Members: members, Args: args, Env: []string{"ETCD_NOSPACE_AUTO_DISARM_PERCENT=0"}})
+}
+
 // TestQuotaRefusesWritesUntilSpaceIsFreed does what harnesses do with a small quota, on Holdfast and on etcd. An empty
 // store is below it. Overwriting one key reaches it; from then on requests that add data are refused, and others are
 // not. Compaction, defragmentation and disarming free space again.
@@ -24,10 +31,7 @@ func TestQuotaRefusesWritesUntilSpaceIsFreed(t *testing.T) {
 	for name, binary := range map[string]string{"holdfast": serverBinary, "etcd": etcdBinary} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := proc.StartForTest(t, proc.Options{
-				Binary: binary, Members: 3, Args: []string{"--quota-backend-bytes=53248"},
-				Env: []string{"ETCD_NOSPACE_AUTO_DISARM_PERCENT=0"}, // the alarm stays, as in etcd, which ignores the variable
-			})
+			c := startKeepingAlarms(t, binary, 3, "--quota-backend-bytes=53248")
 			cli := connect(t, c.Endpoints()...)
 			lease := must(cli.Grant(patient(t), 3600))(t)
 			fillQuota(t, cli, 4096, func(int) string { return "k" })
