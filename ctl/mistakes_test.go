@@ -63,7 +63,7 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 		"get k --raw --prefix":      "one value",
 		"get k --raw -w json":       "one value",
 		"put k v --renew":           "pass --ttl",
-		"compaction":                "shows the current revision",
+		"compaction":                "--keep 0 discards all history",
 		"compaction now":            "is not a revision",
 		"endpoint status -w xml":    "json or fields",
 		"user add ann:":             "password is empty",

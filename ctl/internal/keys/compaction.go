@@ -59,7 +59,7 @@ func (f *compactionFlags) readArgs(cmd *cobra.Command, args []string) (err error
 	case f.relative:
 		return nil
 	case len(args) != 1:
-		return cli.ExactArgs(1)(cmd, args)
+		return fmt.Errorf("%w; --keep 0 discards all history", cli.ExactArgs(1)(cmd, args))
 	}
 	f.revision, err = strconv.ParseInt(args[0], 10, 64)
 	if err != nil || f.revision < 0 {
