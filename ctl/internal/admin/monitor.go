@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -27,6 +28,8 @@ type Overview struct {
 	Events   []string         `json:"events"` // the last change of leader, and pauses
 	Alarms   []string         `json:"alarms"`
 	Verdict  string           `json:"verdict"` // the error with which status would exit, or ""
+	// Login says why the cluster rejects the login, or is "". That is no fault of the cluster, so Verdict omits it.
+	Login string `json:"login"`
 }
 
 // MemberOverview is a row of the status table, with the figures that the table omits.
@@ -53,6 +56,9 @@ type LinkOverview struct {
 func (m *Monitor) Survey(ctx context.Context) Overview {
 	rows, err := m.view.collect(ctx)
 	o := Overview{Findings: append(findingsOf(rows), notesOf(rows)...), Events: eventsOf(rows)}
+	if rejected, ok := errors.AsType[*conn.LoginError](err); ok {
+		o.Login, err = rejected.Error(), verdict(rows)
+	}
 	if err != nil {
 		o.Verdict = err.Error()
 	}

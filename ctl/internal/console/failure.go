@@ -82,9 +82,21 @@ func failureOf(err error) *failure {
 	case alarmed(err):
 		return failf(kindRefused, "An alarm is active (%v). The Cluster view has the next step.", err)
 	case unanswered(err):
-		return failf(kindUnavailable, "The cluster does not respond, or has no leader.")
+		return errSilent
 	}
 	return failf(kindRefused, "The request failed: %v.", err)
 }
 
-var errUnknownOutcome = failf(kindUnknown, "The cluster did not respond, so the change may or may not have been applied. Trying again is safe: the change cannot be applied twice.")
+// errSilent is the failure of a request without a response. The console uses only its endpoints, so the rest of the cluster may work.
+var errSilent = failf(kindUnavailable, "The console's endpoints do not respond, or have no leader.")
+
+// silence is errSilent, with the next step for a console that has only one endpoint.
+func (c *cluster) silence() *failure {
+	if len(c.config.Endpoints) > 1 {
+		return errSilent
+	}
+	return failf(kindUnavailable, "The console's only endpoint, %s, does not respond, or has no leader. "+
+		"If the cluster has other members, restart holdfast console with all of them in --endpoints.", c.config.Endpoints[0])
+}
+
+var errUnknownOutcome = failf(kindUnknown, "The member did not respond, so the change may or may not have been applied. Trying again is safe: the change cannot be applied twice.")

@@ -21,6 +21,7 @@ const (
 	recentKeysMax        = 10       // rows for keys without a lease
 	recentFoldsMax       = 3        // rows for keys with leases
 	recentPerRevisionMax = 3        // so that one import doesn't displace all other changes
+	recentExaminedMax    = 10       // changes of one revision among which the keys without a lease are sought
 	replayBytesMax       = 16 << 20 // that one watch reads
 )
 
@@ -37,7 +38,9 @@ type recentChange struct {
 	Repeats int `json:"repeats"`
 
 	leased   bool
-	outdated bool // a read has found a later change
+	previous int64 // the revision of the key's previous change, or 0 if the replay doesn't know it
+	excess   bool  // the change stands for those beyond recentExaminedMax that may have no lease
+	outdated bool  // a read has found a later change
 }
 
 type recentChanges struct {
@@ -91,7 +94,7 @@ func (r *replay) list(ctx context.Context, q *request, revisions int64) (_ recen
 	if err := r.session.markLeasedDeletions(ctx, changes); err != nil {
 		return recentChanges{}, err
 	}
-	rows, err := r.confirmed(ctx, rowsOf(append(changes, older...), r.latest))
+	rows, err := r.confirmed(ctx, rowsOf(append(listedOf(changes), older...), r.latest))
 	return recentChanges{rows, r.until, r.partial}, err
 }
 
@@ -211,12 +214,17 @@ func (r *replay) add(events []*mvccpb.Event) (size int) {
 		if e.Kv.ModRevision > r.until {
 			continue
 		}
-		r.latest.supersede(key(e.Kv.Key), e.Kv.ModRevision)
-		changes := r.byRevision[e.Kv.ModRevision]
-		if len(changes) < recentPerRevisionMax {
-			changes = append(changes, recentChange{Key: key(e.Kv.Key), Kind: kindOf(e), Revision: e.Kv.ModRevision, Value: excerpt(e.Kv.Value), leased: e.Kv.Lease != 0})
-			r.byRevision[e.Kv.ModRevision] = changes
-			r.latest.note(key(e.Kv.Key), e.Kv.ModRevision)
+		k, revision := key(e.Kv.Key), e.Kv.ModRevision
+		previous := r.latest[k]
+		r.latest.supersede(k, revision)
+		changes := r.byRevision[revision]
+		if excess := len(changes) == recentExaminedMax; len(changes) < recentExaminedMax || excess && e.Kv.Lease == 0 {
+			changes = append(changes, recentChange{
+				Key: k, Kind: kindOf(e), Revision: revision, Value: excerpt(e.Kv.Value),
+				leased: e.Kv.Lease != 0, previous: previous, excess: excess,
+			})
+			r.byRevision[revision] = changes
+			r.latest.note(k, revision)
 		}
 		if len(changes) > 1 {
 			changes[0].Others++

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 // with leases into one row for each folder, and gives such rows their own limit.
 
 // leaseLookupsMax bounds the reads for one list. Any further deletion counts as that of a key without a lease.
-const leaseLookupsMax = 40
+const leaseLookupsMax = 100
 
 // markLeasedDeletions finds out which deleted keys had a lease, since the event of a deletion doesn't say. The key's previous
 // change usually does. Previous values in the watch would make the server read every key of a large deletion.
@@ -18,11 +19,11 @@ func (c *session) markLeasedDeletions(ctx context.Context, newestFirst []recentC
 	unknown := map[key]*recentChange{}
 	for i := range newestFirst {
 		change := &newestFirst[i]
-		if deletion := unknown[change.Key]; deletion != nil {
+		if deletion := unknown[change.Key]; deletion != nil && deletion.previous == change.Revision {
 			deletion.leased = change.leased
 			delete(unknown, change.Key)
 		}
-		if change.Kind == "delete" {
+		if change.Kind == "delete" && !change.excess {
 			unknown[change.Key] = change
 		}
 	}
@@ -40,6 +41,22 @@ func (c *session) markLeasedDeletions(ctx context.Context, newestFirst []recentC
 		deletion.leased = before.GetLease() != 0 // unknown if the revision is compacted
 		return nil
 	})
+}
+
+// listedOf keeps at most recentPerRevisionMax changes of each revision. Keys without a lease come first, so that a fold
+// never hides such a key, as it could after the deletion of a folder with both kinds of keys.
+func listedOf(newestFirst []recentChange) (listed []recentChange) {
+	count := map[int64]int{}
+	for _, leased := range []bool{false, true} {
+		for _, c := range newestFirst {
+			if c.leased == leased && count[c.Revision] < recentPerRevisionMax {
+				count[c.Revision]++
+				listed = append(listed, c)
+			}
+		}
+	}
+	slices.SortStableFunc(listed, func(a, b recentChange) int { return cmp.Compare(b.Revision, a.Revision) })
+	return listed
 }
 
 // foldOf returns a key's folder, or the key if it is in no folder.

@@ -246,3 +246,47 @@ func TestRecentChecksRowsBeforeLargeRevisions(t *testing.T) {
 		}
 	}
 }
+
+// TestRecentNeverFoldsPermanentKeys deletes folders in which keys with leases sort before a key without one.
+func TestRecentNeverFoldsPermanentKeys(t *testing.T) {
+	endpoint, client := startMember(t)
+	s := startConsole(t, true, endpoint)
+	ownRows := func(since int64) (keys []string) {
+		for _, c := range ask[recentChanges](t, s, "recent", fields{"since": since}).Changes {
+			if c.Fold == "" {
+				keys = append(keys, c.Kind+" "+string(c.Key))
+			}
+		}
+		return keys
+	}
+	for _, tt := range []struct {
+		leased    int
+		permanent bool
+		want      string
+	}{{4, true, "[delete svc/z]"}, {4, false, "[]"}, {recentExaminedMax + 5, true, "[delete svc/k10]"}} {
+		for i := range tt.leased {
+			grantWith(t, client, fmt.Sprintf("svc/k%02d", i))
+		}
+		if tt.permanent {
+			put(t, client, "svc/z", "1")
+		}
+		deleted, err := client.Delete(t.Context(), "svc/", clientv3.WithPrefix())
+		must(t, err)
+		if got := fmt.Sprint(ownRows(deleted.Header.Revision - 1)); got != tt.want {
+			t.Errorf("%+v: got %s", tt, got)
+		}
+	}
+
+	// A key loses its lease in a part of a transaction that the replay doesn't keep.
+	since := put(t, client, "marker", "")
+	grantWith(t, client, "app/z")
+	var pairs []string
+	for i := range recentExaminedMax + 1 {
+		pairs = append(pairs, fmt.Sprint("app/", i), "")
+	}
+	put(t, client, append(pairs, "app/z", "")...)
+	ok(t)(client.Delete(t.Context(), "app/z"))
+	if got := ownRows(since); got[0] != "delete app/z" {
+		t.Errorf("got %s", got)
+	}
+}

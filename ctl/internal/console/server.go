@@ -73,15 +73,18 @@ type request struct {
 	Stored   *value `json:"stored"` // if set, Value is an edit of this value's formatted JSON
 	Syntax   string `json:"syntax"` // of Value: "json", "toml", "yaml" or ""
 	Lease    string `json:"lease"`
-	TTL      int64  `json:"ttl"`     // seconds
-	Digest   string `json:"digest"`  // of the revocation that the user has confirmed
-	By       string `json:"by"`      // the grouping of clients
-	Format   string `json:"format"`  // of an export
-	Nested   bool   `json:"nested"`  // an export is for an application
-	Name     string `json:"name"`    // of the file to import
-	Content  []byte `json:"content"` // of that file
-	Strip    *key   `json:"strip"`   // the prefix to remove from the file's keys; nil: an export's own prefix
-	Prune    bool   `json:"prune"`   // an import deletes the other keys under Key
+	TTL      int64  `json:"ttl"`      // seconds
+	Digest   string `json:"digest"`   // of the revocation that the user has confirmed
+	By       string `json:"by"`       // the grouping of clients
+	Format   string `json:"format"`   // of an export
+	Nested   bool   `json:"nested"`   // an export is for an application
+	Name     string `json:"name"`     // of the file to import
+	Content  []byte `json:"content"`  // of that file
+	Parser   string `json:"parser"`   // the format of that file; "" to recognize the format
+	Document int    `json:"document"` // of that file, counting from 1; 0 if the file has only one
+	Whole    key    `json:"whole"`    // the key for the file's exact bytes, or "" to parse the file
+	Strip    *key   `json:"strip"`    // the prefix to remove from the file's keys; nil: an export's own prefix
+	Prune    bool   `json:"prune"`    // an import deletes the other keys under Key
 
 	Shown []recentChange `json:"shown"` // the recent changes up to revision Since
 }
@@ -102,7 +105,7 @@ func newServer(c *cluster, token string, readOnly bool) *server {
 	s := &server{cluster: c, token: token, readOnly: readOnly}
 	s.routes.HandleFunc("GET /{file...}", serveFile)
 	s.handle("about", func(context.Context, *request) (any, error) {
-		return map[string]any{"read_only": readOnly, "endpoints": c.config.Endpoints, "user": c.user}, nil
+		return map[string]any{"read_only": readOnly, "endpoints": c.config.Endpoints, "user": c.user, "silence": c.silence().Text}, nil
 	})
 	s.handle("cluster", func(context.Context, *request) (any, error) { return c.survey(overviewMaxAge), nil })
 	s.handle("health", func(context.Context, *request) (any, error) { return c.survey(healthMaxAge), nil })
@@ -142,7 +145,11 @@ func (s *server) handle(name string, do func(context.Context, *request) (any, er
 			result, err = do(r.Context(), &q)
 		}
 		if err != nil {
-			result = map[string]*failure{"failure": failureOf(err)}
+			failed := failureOf(err)
+			if failed == errSilent {
+				failed = s.cluster.silence()
+			}
+			result = map[string]*failure{"failure": failed}
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(result) // the page may have been closed

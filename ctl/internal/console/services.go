@@ -146,7 +146,7 @@ func (v *serviceView) listLeases(ctx context.Context, c *session) (bool, error) 
 	case denied(err):
 		v.Notes = append(v.Notes, "This user may not list all leases. Only leases of keys that the user may read are shown.")
 	case unanswered(err):
-		return false, failf(kindUnavailable, "The list of leases needs a quorum, but the cluster does not respond, or has no leader.")
+		return false, failf(kindUnavailable, "The list of leases needs a quorum, but the member does not respond, or has no leader.")
 	case tooLarge(err):
 		v.Notes = append(v.Notes, "The cluster has too many leases to list. Leases were found through their keys.")
 	default:

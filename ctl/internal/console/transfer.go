@@ -2,8 +2,10 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -63,16 +65,32 @@ type upload struct {
 
 // readUpload parses the request's file as "holdfast kv import" does. An empty q.Key selects an export's own prefix.
 func readUpload(q *request) (*upload, error) {
-	u := &upload{options: transfer.Import{Prefix: string(q.Key), HasPrefix: q.Key != "", Separator: "/", Prune: q.Prune, Leased: q.Leased}}
+	u := &upload{options: transfer.Import{
+		Prefix: string(q.Key), HasPrefix: q.Key != "", Separator: "/", Prune: q.Prune, Leased: q.Leased,
+		Format: cmp.Or(keyfile.Format(q.Parser), keyfile.Auto), Document: q.Document, Whole: string(q.Whole),
+	}}
 	if q.Strip != nil {
 		u.options.Strip, u.options.HasStrip = string(*q.Strip), true
+	}
+	switch {
+	case !slices.Contains(keyfile.Formats, u.options.Format):
+		return nil, failf(kindInvalid, "The format %q is unknown. Choose one from the list.", q.Parser)
+	case q.Whole != "" && q.Prune:
+		return nil, failf(kindInvalid, "--whole writes one key, so --prune would delete all others. Clear one of the two options.")
 	}
 	file, err := u.options.Parse(&u.notes, q.Name, q.Content)
 	if err == nil {
 		u.target, err = u.options.Place(&u.notes, file)
 	}
+	if errors.Is(err, transfer.ErrPruneAll) {
+		err = transfer.ErrPruneAll // without the advice to pass --all, which the page doesn't offer
+	}
 	if err != nil {
 		return nil, failf(kindInvalid, "%s can't be imported: %v.", keyspace.Text(q.Name), err)
+	}
+	if o := &u.options; file.Prefix != "" && o.Prefix != o.Strip {
+		fmt.Fprintf(&u.notes, "The file is an export of %s, and its keys go to another folder: %q replaces %q in their names.\n",
+			keyspace.Text(file.Prefix), o.Prefix, o.Strip)
 	}
 	return u, nil
 }

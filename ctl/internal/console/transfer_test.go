@@ -153,3 +153,28 @@ func TestPreviewNamesLeasedKeys(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+// TestImportOffersWhatItsErrorsName follows each error's advice with the page's options.
+func TestImportOffersWhatItsErrorsName(t *testing.T) {
+	endpoint, _ := startMember(t)
+	s := startConsole(t, false, endpoint)
+	for _, tt := range []struct {
+		content, advice, option string
+		value                   any
+	}{
+		{"a: 1\n---\nb: 2\n", "--document N", "document", 2},
+		{"a: 1\n---\nb: 2\n", "--whole KEY", "whole", "app.yaml"},
+		{"a=1\n", "--format env", "parser", "env"},
+	} {
+		q := fields{"name": "app.yaml", "content": []byte(tt.content)}
+		wantFailure(t, s, "plan-import", q, kindInvalid, tt.advice)
+		q[tt.option] = tt.value
+		if plan := ask[importPreview](t, s, "plan-import", q); plan.Count != 1 {
+			t.Errorf("%s: %+v", tt.option, plan)
+		}
+	}
+	file := []byte("a: 1\n")
+	wantFailure(t, s, "plan-import", fields{"content": file, "prune": true}, kindInvalid, "pass --prefix.")
+	wantFailure(t, s, "plan-import", fields{"content": file, "key": "app/", "prune": true, "whole": "k"}, kindInvalid, "Clear one")
+	wantFailure(t, s, "plan-import", fields{"content": file, "parser": "xml"}, kindInvalid, "unknown")
+}

@@ -19,6 +19,9 @@ import (
 // Limit describes the largest import.
 var Limit = fmt.Sprintf("%d MiB and %d keys", keyfile.BytesMax>>20, keyfile.KeysMax)
 
+// ErrPruneAll is wrapped by the error for an import that would prune the whole store.
+var ErrPruneAll = errors.New("the prefix is empty, so --prune would delete every other key in the store: pass --prefix")
+
 // Import has the options of an import, named after the flags of "holdfast kv import". It serves one file.
 type Import struct {
 	Prefix, Strip       string // Place fills in the defaults
@@ -156,7 +159,7 @@ func (o *Import) pruned(file *keyfile.File) (*keyspace.Scope, error) {
 	case !o.Prune:
 		return nil, nil
 	case o.Prefix == "" && !o.All:
-		return nil, cli.ExitWith(cli.ExitUsage, errors.New("the prefix is empty, so --prune would delete every other key in the store: pass --prefix, or --all"))
+		return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%w, or --all", ErrPruneAll))
 	case file.Partial:
 		return nil, cli.ExitWith(cli.ExitData, errors.New(`the file has only some of the keys ("more": true), so --prune would delete the others: run etcdctl get without --limit`))
 	case len(o.Strip) < len(file.Prefix):

@@ -73,9 +73,9 @@ func (c *consoleCluster) must(err error) {
 	}
 }
 
-func consoleStartCluster(t *testing.T) *consoleCluster {
+func consoleStartCluster(t *testing.T, serverFlags ...string) *consoleCluster {
 	c := &consoleCluster{t: t, holdfast: binary(t)}
-	server, args := c.holdfast, append(testca.Args(), "--bcrypt-cost=4")
+	server, args := c.holdfast, slices.Concat(testca.Args(), []string{"--bcrypt-cost=4"}, serverFlags)
 	if *consoleServer != "" {
 		server = *consoleServer
 	} else {

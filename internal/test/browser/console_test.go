@@ -470,7 +470,7 @@ func (c *consoleTest) pages() {
 // staleness takes the quorum away, and restores it.
 func (c *consoleTest) staleness() {
 	c.cluster.killLeader()
-	c.shows("#stale", "Stale since", "does not respond")
+	c.shows("#stale", "Stale since", "endpoints do not respond")
 	c.shows("#tree", "before-compaction") // the last data stays
 	c.screenshot("stale")
 	c.cluster.must(c.cluster.StartAll())

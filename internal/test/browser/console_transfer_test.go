@@ -94,9 +94,12 @@ func (c *consoleTest) importFile(file string) {
 	c.click("#import")
 	c.shows("#dialog", "Nothing is written until you confirm")
 	c.run(chromedp.SetUploadFiles("#file", []string{file}, chromedp.ByQuery))
-	c.shows("#dialog", "The import creates 2 keys", "/staging/db/host", "/staging/motd", consoleMarkup)
+	c.shows("#dialog", "The import creates 2 keys", "Keys that the file lacks stay", "an export of /prod/, and its keys go to another folder")
+	c.screenshot("import-elsewhere")
+	c.shows("#dialog", "/staging/db/host", "/staging/motd", consoleMarkup)
 	c.click("#prune")
 	c.shows("#dialog", "deletes 1 key and creates 2 keys", "the file has none of the current keys", "Import 3 keys, deleting 1")
+	c.holds("#dialog", `!e.innerText.includes("lacks stay")`)
 	c.bothWidths("import")
 
 	c.cluster.put("/staging/db/host", "theirs")

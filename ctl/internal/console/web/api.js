@@ -26,11 +26,11 @@
  * @typedef {{name: string, kind: string, queue: LeasedKey[], count: number, note: string}} Lock
  * @typedef {{endpoint: string, name?: string, id?: string, role: string, state: string, term?: number, revision?: number,
  *   db_bytes?: number, used_bytes?: number, quota?: number, lag?: number, release?: string, leader_priority?: number,
- *   responds: boolean}} Member
+ *   responds: boolean, notices?: {code: string, text: string, next: string}[]}} Member
  * @typedef {{problem: boolean, headline: string, cause: string, next: string}} Finding
  * @typedef {{name: string, state: string, measurements: string, resetting: boolean}} Link
  * @typedef {{members: Member[] | null, links: Link[] | null, findings: Finding[] | null, alarms: string[] | null,
- *   events: string[] | null, verdict: string}} Overview
+ *   events: string[] | null, verdict: string, login: string}} Overview
  * @typedef {{key: string, key_truncated?: boolean, is_prefix?: boolean}} ReportedKey
  * @typedef {{host: string, port?: string, user: string, library: string}} Identity
  * @typedef {Record<"requests" | "errors" | "bytes_in" | "bytes_out" | "estimated_work_seconds" | "wait_seconds" | "connects" |
@@ -53,7 +53,7 @@
 
 /**
  * @typedef {{
- *   about: {read_only: boolean, endpoints: string[], user: string},
+ *   about: {read_only: boolean, endpoints: string[], user: string, silence: string},
  *   revision: {revision: number, access: Access},
  *   list: Listing,
  *   glance: Listing,

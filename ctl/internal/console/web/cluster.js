@@ -1,8 +1,8 @@
 // The view of the members. Every state and diagnosis comes from the code of "holdfast status".
 
 import {call} from "./api.js";
-import {banner, byId, bytes, figure, gauge, h, table, update} from "./dom.js";
-import {healthOf, showHealth} from "./health.js";
+import {banner, byId, bytes, figure, gauge, h, nearQuota, table, update} from "./dom.js";
+import {healthOf, showHealth, showUnknownHealth} from "./health.js";
 import {every, Task} from "./live.js";
 
 /** @typedef {import("./api.js").Member} Member */
@@ -24,7 +24,7 @@ const task = new Task(async signal => {
     h("div", {class: "figures"},
       figure("leader", "Leader", leader ? nameOf(leader) : "none", !leader, leader && `term ${leader.term}`),
       figure("responding", "Members responding", `${responding} of ${members.length}`, responding < members.length),
-      figure("size", "Size", fullest ? bytes(sizeOf(fullest)) : "unknown", fullest && usage(fullest) > 0.9,
+      figure("size", "Size", fullest ? bytes(sizeOf(fullest)) : "unknown", fullest && usage(fullest) >= nearQuota,
         fullest?.quota ? `${(100 * usage(fullest)).toFixed(1)}% of the ${bytes(fullest.quota)} quota` : undefined),
       figure("alarms", "Alarms", alarms.join(", ") || (responding ? "none" : "unknown"), alarms.length > 0)),
     findings.length > 0 && h("div", {id: "findings", class: "stack"}, ...findings.map(findingView)),
@@ -33,7 +33,10 @@ const task = new Task(async signal => {
     overview.events && h("div", {id: "events", class: "card"}, h("p", {class: "hint"}, "Events"), ...overview.events.map(line => h("p", {}, line))),
     h("p", {id: "surveyed", class: "hint"}, `Surveyed at ${new Date().toLocaleTimeString()}. Lag is the number of log entries that a member has yet to apply, compared with the most advanced member.`,
       members.some(m => m.used_bytes !== undefined) && " Size counts against the quota; holdfast status adds 20 KiB, the size of etcd's empty file."));
-}, () => {}, every(1000));
+}, failure => {
+  showUnknownHealth(failure);
+  update(view, h("div", {id: "health", role: "status"}, banner("note", h("b", {}, "The cluster's health is unknown. "), failure.message)));
+}, every(1000));
 
 /** @param {Member} m */
 function usage(m) {
@@ -80,7 +83,7 @@ function memberRow(m, _index, members) {
     [String(m.term ?? "–")],
     [String(m.revision ?? "–")],
     [m.lag === undefined ? "–" : m.lag.toLocaleString("en")],
-    m.term ? [bytes(sizeOf(m)), ...m.quota ? [` of ${bytes(m.quota)}`, gauge(usage(m), usage(m) > 0.9)] : []] : ["–"],
+    m.term ? [bytes(sizeOf(m)), ...m.quota ? [` of ${bytes(m.quota)}`, gauge(usage(m), usage(m) >= nearQuota)] : []] : ["–"],
     [m.release || h("span", {title: "Unknown: the member is down, or runs etcd"}, "–")],
   ]};
 }

@@ -122,6 +122,9 @@ export function banner(tone, ...children) {
   return h("p", {class: "banner " + tone}, ...children);
 }
 
+/** The part of the quota from which "holdfast status" warns. */
+export const nearQuota = 0.8;
+
 /**
  * A bar that illustrates a figure next to it.
  * @param {number} part between 0 and 1

@@ -12,12 +12,15 @@ const pause = 5000; // milliseconds between surveys
  * @param {import("./api.js").Overview} overview
  * @returns {Health}
  */
-export function healthOf({verdict, members, findings, links}) {
+export function healthOf({verdict, login, members, findings, links}) {
   if (verdict) {
     const silent = members?.filter(m => !m.responds).length;
     return {tone: "bad", label: silent ? `${silent} of ${members?.length} unreachable` : "Unhealthy", sentence: verdict};
   }
-  const subject = findings?.some(finding => finding.problem) ? "a member" : links?.some(link => link.state !== "direct" || link.resetting) ? "a link" : "";
+  if (login) return {tone: "warn", label: "Login rejected", sentence: `The cluster rejects the console's login, so only the members' public reports are shown: ${login}`};
+  const subject = findings?.some(finding => finding.problem) ? "a member"
+    : members?.some(m => m.notices?.some(notice => notice.code === "quota-near")) ? "its quota"
+    : links?.some(link => link.state !== "direct" || link.resetting) ? "a link" : "";
   return subject ? {tone: "warn", label: "Needs attention", sentence: `The cluster serves clients, but ${subject} needs attention.`}
     : {tone: "good", label: "Healthy", sentence: "The cluster is healthy."};
 }
@@ -30,7 +33,11 @@ export function showHealth({tone, label, sentence}) {
   if (badge.textContent !== label) badge.textContent = label; // a screen reader announces each assignment
 }
 
+/** @param {import("./api.js").Failure} failure of a survey */
+export function showUnknownHealth(failure) {
+  showHealth({tone: "", label: "Health unknown", sentence: failure.message});
+}
+
 export function startHealth() {
-  new Task(async signal => showHealth(healthOf(await call("health", {}, signal))),
-    failure => showHealth({tone: "", label: "Health unknown", sentence: failure.message}), every(pause)).start();
+  new Task(async signal => showHealth(healthOf(await call("health", {}, signal))), showUnknownHealth, every(pause)).start();
 }

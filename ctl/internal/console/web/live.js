@@ -11,6 +11,7 @@ export const live = {
   /** @type {import("./api.js").Access | undefined} */
   access: undefined,
   readOnly: true, // until the process has said otherwise
+  silence: "The console's process does not respond.", // the text for a poll without a response
 };
 
 /** @type {Set<Task>} */
@@ -84,7 +85,7 @@ export class Task {
 
 let confirmed = 0; // when a quorum last confirmed the revision
 let trouble = "";
-const opened = Date.now();
+let shown = Date.now(); // when the page last became visible; a hidden page doesn't poll
 
 async function poll() {
   if (!document.hidden) {
@@ -103,20 +104,34 @@ async function poll() {
 function tick() {
   if (document.hidden) return;
   tasks.forEach(task => task.tick());
-  const late = Date.now() - (confirmed || opened) > staleAfter && "The cluster does not respond, or has no leader.";
+  const late = Date.now() - Math.max(confirmed, shown) > staleAfter && live.silence;
   const why = trouble || late || [...tasks].find(task => task.trouble)?.trouble;
+  const current = Date.now() - confirmed <= staleAfter;
   const fresh = byId("fresh"), stale = byId("stale");
-  fresh.className = why ? "bad" : confirmed ? "live" : "";
-  fresh.textContent = why ? "Stale" : confirmed ? `Live · revision ${live.revision}` : "Connecting…";
+  fresh.className = why ? "bad" : current ? "live" : "";
+  fresh.textContent = why ? "Stale" : current ? `Live · revision ${live.revision}` : "Connecting…";
   const since = confirmed && (trouble || late) ? `Stale since ${new Date(confirmed).toLocaleTimeString()} (revision ${live.revision}). ` : "Stale. ";
   const text = why ? since + why : "";
   stale.hidden = !why;
   if (stale.textContent !== text) stale.textContent = text; // a screen reader announces each assignment
 }
 
+/** Forgets the failures from before the page was hidden, because their causes may have passed. */
+function resume() {
+  if (document.hidden) return;
+  shown = Date.now();
+  trouble = "";
+  for (const task of [...tasks].filter(task => task.trouble)) {
+    task.trouble = "";
+    task.start();
+  }
+  tick();
+}
+
 export function startPolling() {
   poll();
   setInterval(tick, pollEvery);
+  document.addEventListener("visibilitychange", resume);
 }
 
 /** Reloads everything visible, after a change by this page. */

@@ -68,6 +68,7 @@ addEventListener("keydown", event => {
 try {
   const about = await call("about");
   live.readOnly = about.read_only;
+  live.silence = about.silence;
   byId("read-only").hidden = !about.read_only;
   byId("user").textContent = (about.user ? about.user + " at " : "") + about.endpoints[0].replace(/^https?:\/\//, "") + (about.endpoints.length > 1 ? ` +${about.endpoints.length - 1}` : "");
   byId("user").title = about.endpoints.join("\n");

@@ -1,8 +1,8 @@
 // The view of the keys that fill the quota. The figures are those of "holdfast du". A scan visits every key under the
-// prefix, so only the user starts a scan, even after a failure.
+// prefix, so only the user starts a scan, even after a failure. Every text therefore describes the time of the scan.
 
 import {call, failureOf} from "./api.js";
-import {banner, byId, bytes, count, figure, h, plural, update} from "./dom.js";
+import {banner, byId, bytes, count, figure, h, nearQuota, plural, update} from "./dom.js";
 import {foldersOf, link, route} from "./route.js";
 import {Table} from "./table.js";
 
@@ -41,11 +41,11 @@ function rowLink({key, key_truncated: truncated, is_prefix: isPrefix}) {
 
 /** @param {Usage} u */
 function usageView(u) {
-  const part = u.quota_bytes ? u.used_bytes / u.quota_bytes : 0;
+  const part = u.quota_bytes ? u.used_bytes / u.quota_bytes : 0, time = new Date().toLocaleTimeString();
   return [
-    !u.has_leader && banner("warn", `${u.member} has no leader, so its data may be outdated.`),
+    !u.has_leader && banner("warn", `${u.member} had no leader during the scan at ${time}, so these figures may be outdated. Press Refresh to scan again.`),
     h("div", {class: "figures"},
-      figure("space-used", "Size", bytes(u.used_bytes), part > 0.9, u.quota_bytes ? `${(100 * part).toFixed(1)}% of the ${bytes(u.quota_bytes)} quota` : "no quota"),
+      figure("space-used", "Size", bytes(u.used_bytes), part >= nearQuota, u.quota_bytes ? `${(100 * part).toFixed(1)}% of the ${bytes(u.quota_bytes)} quota` : "no quota"),
       figure("space-live", "Live", bytes(u.total.live_bytes), false, plural(u.total.keys, "key")),
       figure("space-history", "History", bytes(u.total.history_bytes), false, "which a compaction would free"),
       u.outside_bytes > 0 && figure("space-outside", "Outside the prefix", bytes(u.outside_bytes), false),
@@ -53,8 +53,8 @@ function usageView(u) {
     children.view(u.children),
     u.other_children > 0 && banner("note", `Partial: the table omits ${plural(u.other_children, "smaller row")} with ${bytes(u.others.live_bytes + u.others.history_bytes)}.`),
     h("div", {class: "pair"}, largest.view(u.largest_keys), mostVersions.view(u.most_versions)),
-    h("p", {class: "hint"}, `${u.member} scanned revision ${u.revision} at ${new Date().toLocaleTimeString()}. `,
-      h("code", {}, `holdfast compaction ${u.revision}`), " would discard the history of all keys."),
+    h("p", {class: "hint"}, `${u.member} scanned revision ${u.revision} at ${time}. `,
+      h("code", {}, "holdfast compaction --keep 0"), " would discard the history of all keys."),
   ];
 }
 
@@ -68,7 +68,9 @@ export async function showSpace() {
     update(report, ...usageView(await call("du", {key}, signal)));
   } catch (error) {
     const failure = failureOf(error);
-    if (!signal.aborted) update(report, banner(failure.kind === "unavailable" ? "bad" : "note", failure.message));
+    if (signal.aborted) return;
+    update(report, failure.kind !== "unavailable" ? banner("note", failure.message)
+      : banner("bad", `The scan at ${new Date().toLocaleTimeString()} failed. ${failure.message} Press Refresh to scan again.`));
   }
 }
 

@@ -6,6 +6,7 @@ import {countsView} from "./diff.js";
 import {banner, bytes, h, plural} from "./dom.js";
 
 const fileBytesMax = 32 << 20; // the process checks too; this check spares the upload
+const importFormats = ["auto", "export", "nested", "etcdctl", "consul", "properties", "env", "toml"];
 const typingPause = 250; // milliseconds
 
 /**
@@ -34,7 +35,7 @@ function notesView(notes) {
 export function offerExport(key, revision) {
   const format = h("select", {id: "format"}, ...["json", "yaml", "env", "properties", "toml"].map(name => h("option", {}, name)));
   const nested = checkbox("nested"), leased = checkbox("with-leases");
-  const options = h("div", {class: "options"}, h("label", {class: "bar"}, "Format", format),
+  const options = h("div", {class: "options"}, h("label", {class: "bar"}, "Format", h("code", {}, "-o"), format),
     choice(nested, "For an application, with each slash as a level of nesting", "--nested"), choice(leased, "Include keys with leases", "--leased"));
   options.onchange = propose(`Export ${key || "all keys"}`, async signal => {
     const name = `${key.match(/[\p{L}\p{N}_]+/gu)?.join("-").slice(-100) ?? "keys"}.${format.value}`;
@@ -91,10 +92,17 @@ export function confirmImport(folder) {
   const prefix = h("input", {...field, id: "prefix", value: folder, placeholder: "an export's own prefix"});
   const strip = h("input", {...field, id: "strip", "aria-label": "Prefix to remove"});
   const strips = checkbox("strips"), prune = checkbox("prune"), leased = checkbox("with-leases");
+  const format = h("select", {id: "format"}, ...importFormats.map(name => h("option", {}, name)));
+  const number = h("input", {id: "document", type: "number", min: 1, max: 9999, placeholder: "only one"});
+  const whole = h("input", {...field, id: "whole"});
   const options = h("div", {class: "options"}, h("label", {class: "bar"}, "File", chooser),
     h("label", {class: "bar"}, "Write under", h("code", {}, "--prefix"), prefix),
     h("div", {class: "bar"}, choice(strips, "Remove a prefix from the file's keys", "--strip-prefix"), strip),
-    choice(prune, "Delete the keys under the prefix that the file lacks", "--prune"), choice(leased, "Also change keys with leases", "--leased"));
+    choice(prune, "Delete the keys under the prefix that the file lacks", "--prune"), choice(leased, "Also change keys with leases", "--leased"),
+    h("details", {id: "reading"}, h("summary", {}, "How to read the file ", h("code", {}, "--format --document --whole")),
+      h("label", {class: "bar"}, "Format", h("code", {}, "--format"), format),
+      h("label", {class: "bar"}, "Document", h("code", {}, "--document"), number),
+      h("label", {class: "bar"}, "Store the file as it is, under the name", h("code", {}, "--whole"), whole)));
   // A browser reports no change if the same file is chosen again after an edit.
   chooser.onclick = () => {
     chooser.value = "";
@@ -102,12 +110,16 @@ export function confirmImport(folder) {
   };
   const show = options.oninput = propose("Import a file", async signal => {
     strip.disabled = !strips.checked;
+    format.disabled = number.disabled = whole.value !== "";
     const file = chooser.files?.[0];
     if (!file) return {body: [h("p", {class: "hint"}, formatsText)], apply: async () => ""};
     await new Promise(resolve => setTimeout(resolve, typingPause));
     if (signal.aborted) throw new Failure("unavailable", "The request was canceled.");
     const content = await read(file);
-    return proposeImport({key: prefix.value, strip: strips.checked ? strip.value : null, prune: prune.checked, leased: leased.checked, name: file.name, content}, signal);
+    return proposeImport({
+      key: prefix.value, strip: strips.checked ? strip.value : null, prune: prune.checked, leased: leased.checked,
+      parser: format.value, document: Math.trunc(Number(number.value)), whole: whole.value, name: file.name, content,
+    }, signal);
   }, options);
 }
 
@@ -115,7 +127,7 @@ const formatsText = "Choose an export, the JSON output of etcdctl or Consul, or 
   + "Nothing is written until you confirm the preview. The command holdfast kv import has further options.";
 
 /**
- * @param {object} request
+ * @param {{prune: boolean, whole: string} & Record<string, unknown>} request
  * @param {AbortSignal} signal
  * @returns {Promise<import("./dialogs.js").Proposal>}
  */
@@ -126,6 +138,7 @@ async function proposeImport(request, signal) {
     body: [
       plan.count ? h("p", {}, "The import ", ...countsView(plan, true), ".", unchanged, ` The state before is revision ${plan.revision}.`)
         : h("p", {}, "There is nothing to import.", unchanged),
+      !request.prune && !request.whole && h("p", {}, "Keys that the file lacks stay as they are. To delete those keys, select ", h("code", {}, "--prune"), "."),
       ...plan.hazards.map(hazard => banner("bad", "Warning: " + hazard)),
       ...notesView(plan.notes),
       ...previewView(plan, "import"),

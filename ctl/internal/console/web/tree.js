@@ -3,7 +3,7 @@
 import {call, failureOf} from "./api.js";
 import {byId, h, inputById, plural, update} from "./dom.js";
 import {drafts} from "./editor.js";
-import {live, storeStamp, Task} from "./live.js";
+import {live, Task} from "./live.js";
 import {foldersOf, go, route} from "./route.js";
 
 /**
@@ -34,9 +34,7 @@ let cursor = ""; // the row that Tab leads to
 let shownRevision = 0;
 let revealing = false; // the selected key has yet to be brought into view
 
-// A partial search has used its whole budget, and is not repeated for every write.
-const task = new Task(signal => found ? loadSearch(found, signal) : loadTree(signal), render,
-  () => found && partial(found) ? "" : storeStamp());
+const task = new Task(signal => found ? loadSearch(found, signal) : loadTree(signal), render);
 
 /** @param {Pages} search */
 function partial(search) {
