@@ -2,6 +2,7 @@ package upkeep
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,6 +49,9 @@ func (u *Upkeep) watchSpace() {
 	var meter growthMeter
 	var warner quotaWarner
 	d := &disarmer{below: u.set.DisarmBelow()}
+	// An alarm for another member, or for none in particular (0), stays: another member can have a smaller quota, and
+	// an operator can block writes with such an alarm.
+	own := state.Alarm{Member: u.set.Member, Kind: state.AlarmNoSpace}
 	for {
 		select {
 		case <-u.stopping:
@@ -59,7 +63,10 @@ func (u *Upkeep) watchSpace() {
 			if space := u.member.Space(); current && warner.shouldWarn(now, space) {
 				u.warnOfQuota(space, st.NoSpace)
 			}
-			u.autoDisarm(d, st.Bytes)
+			if d.shouldDisarm(slices.Contains(st.Alarms, own), st.Bytes) && u.disarm() {
+				u.log.Info("disarmed an alarm because the store has room again", "alarm", own.Kind.String(), "from", settings.Hex(own.Member), "bytes", st.Bytes, "below", d.below)
+				d.checksBelow = 0
+			}
 		}
 	}
 }
@@ -71,25 +78,6 @@ func (u *Upkeep) warnOfQuota(space reason.Space, refusing bool) {
 	}
 	u.log.Warn("the data is near the quota", "bytes", space.Used, "history-bytes", space.History, "quota-backend-bytes", space.Quota,
 		"forecast", forecast, "action", strings.ReplaceAll(space.Advice(), "\n", "; "))
-}
-
-// autoDisarm disarms this member's NOSPACE if there is room again. An alarm for another member, or for none in
-// particular (0), stays: another member can have a smaller quota, and an operator can block writes with such an alarm.
-func (u *Upkeep) autoDisarm(d *disarmer, bytes int64) {
-	if d.shouldDisarm(u.hasNoSpace(), bytes) && u.disarm() {
-		u.log.Info("disarmed an alarm because the store has room again", "alarm", state.AlarmNoSpace.String(), "from", settings.Hex(u.set.Member), "bytes", bytes, "below", d.below)
-		d.checksBelow = 0
-	}
-}
-
-// hasNoSpace reports whether this member's NOSPACE is raised.
-func (u *Upkeep) hasNoSpace() bool {
-	for _, a := range u.member.Status().Alarms {
-		if a.Kind == state.AlarmNoSpace && a.Member == u.set.Member {
-			return true
-		}
-	}
-	return false
 }
 
 // disarm disarms this member's NOSPACE and reports whether it could.
