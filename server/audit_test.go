@@ -125,7 +125,7 @@ func TestRestartRepeatsNoChange(t *testing.T) {
 	ok(c.client().Delete(ctx, "k")) // a write stores the commit index of the earlier entries
 	c.restart(t)
 	ok(c.client().RoleAdd(ctx, "after"))
-	const raised = "alarm raised action=fix the cause that holdfast status shows, then run holdfast alarm disarm"
+	const raised = "alarm raised action=run holdfast status, which shows the cause and the next step"
 	awaitLines(t, logs[0], "driver/audit.go",
 		"created a role role-name=before",
 		raised+" alarm=CORRUPT from=0",

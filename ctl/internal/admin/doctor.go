@@ -78,7 +78,7 @@ func newDoctor() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		d := &doctor{flags: &f.ClientFlags, config: set.Config, defaults: hasDefaults(set), out: out, notes: cmd.ErrOrStderr()}
+		d := &doctor{cmd: cmd, flags: &f.ClientFlags, config: set.Config, defaults: hasDefaults(set), out: out, notes: cmd.ErrOrStderr()}
 		if !*links {
 			d.notes = notesWriter(out, d.notes)
 		}
@@ -119,6 +119,7 @@ func (f *memberFlags) settings(cmd *cobra.Command, args []string) (*options.Set,
 
 // doctor makes the checks and prints their findings, as text without waiting for the last check.
 type doctor struct {
+	cmd      *cobra.Command
 	flags    *conn.ClientFlags
 	config   server.Config
 	defaults bool // no flag, variable or file has changed config

@@ -75,7 +75,7 @@ func (d *doctor) checkCluster(ctx context.Context) {
 		if p.State == "unlisted" {
 			level = levelNotice
 		}
-		d.addCoded(level, "member "+strings.Join(p.labels, ", "), reason.Condition{Code: p.Reason, Text: cmp.Or(p.Note, p.State)}, p.Next)
+		d.addCoded(level, "member "+strings.Join(p.labels, ", "), reason.Condition{Code: p.Reason, Text: cmp.Or(p.Note, p.State)}, withConnection(d.cmd, &d.flags.Flags, p.Next))
 	}
 	for _, f := range linkFindings(rows) {
 		d.add(levelWarning, "links", f.Headline+": "+f.Cause, f.Next)
@@ -114,7 +114,7 @@ func (d *doctor) checkMember(r *memberStatus) {
 		if n.Code == reason.SetAsideData {
 			level = levelNotice
 		}
-		d.addCoded(level, name, n.Condition, n.Next)
+		d.addCoded(level, name, n.Condition, withConnection(d.cmd, &d.flags.Flags, n.Next))
 	}
 }
 

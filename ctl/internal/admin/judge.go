@@ -18,6 +18,7 @@ const behindMax = 5000
 
 // judge gives each member its state, and the next step if it has a problem.
 func judge(rows []memberStatus) {
+	shareSpace(rows)
 	majority := hasMajority(rows)
 	for i := range rows {
 		r := &rows[i]

@@ -3,27 +3,47 @@ package admin
 import (
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 const ifOwnData = "; if the member's own data fills the disk, delete keys and compact, or enlarge the volume"
 
-// space returns the use of the quota. For etcd and release 0.10, only the size and the quota are known.
+// space returns the use of the quota. etcd and release 0.10 report only the size and the quota.
 func (r *memberStatus) space() reason.Space {
 	if r.Space != nil {
 		return *r.Space
 	}
-	return reason.Space{Quota: r.quota, Used: r.DBBytes}
+	s := reason.Space{Quota: r.quota, Used: r.DBBytes}
+	if r.peerSpace != nil {
+		s.History, s.Growth = min(r.peerSpace.History, s.Used), r.peerSpace.Growth
+	}
+	return s
+}
+
+// shareSpace completes the figures of members that don't report their history. All members have the same history.
+func shareSpace(rows []memberStatus) {
+	for i := range rows {
+		for _, peer := range rows {
+			if peer.Space != nil && !peer.outsider && !rows[i].foreignTo(peer) {
+				rows[i].peerSpace = peer.Space
+			}
+		}
+	}
 }
 
 // spaceText says how much of the quota is in use, and how much of that is history.
 func (r *memberStatus) spaceText() string {
 	s := r.space()
 	text := fmt.Sprintf("%s of the %s quota is used (%d%%)", cli.BytesText(s.Used), cli.BytesText(s.Quota), s.Percent())
-	if r.Space != nil {
+	if r.Space != nil || r.peerSpace != nil {
 		text += fmt.Sprintf(", of which %s is history", cli.BytesText(s.History))
 	}
 	return text
@@ -110,4 +130,16 @@ func (r *memberStatus) compactionDisarms(rows []memberStatus) bool {
 		}
 	}
 	return true
+}
+
+// withConnection adds the connection flags of cmd to the quota's commands in a next step. Without those flags, a pasted
+// compaction would discard the history of the default cluster. The console has no cmd.
+func withConnection(cmd *cobra.Command, f *conn.Flags, next string) string {
+	if cmd == nil {
+		return next
+	}
+	for _, command := range []string{"compaction --keep 0", "alarm disarm", "du", "del PREFIX --prefix"} {
+		next = strings.ReplaceAll(next, "holdfast "+command, guard.CommandLine(cmd, f, command, nil, nil))
+	}
+	return next
 }

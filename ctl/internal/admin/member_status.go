@@ -64,9 +64,10 @@ type memberStatus struct {
 	conditions []reason.Condition
 	alarms     []reason.Alarm // of all members
 	quota      int64
-	problem    error // why the endpoint doesn't serve
-	readErr    error // why a linearizable read failed although the member has a leader
-	denied     error // why the endpoint refused this user
+	peerSpace  *reason.Space // stands in for a missing Space
+	problem    error         // why the endpoint doesn't serve
+	readErr    error         // why a linearizable read failed although the member has a leader
+	denied     error         // why the endpoint refused this user
 
 	// These fields come from the report.
 	usedBytes    *int64 // nil unless the member is serving

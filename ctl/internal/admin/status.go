@@ -73,7 +73,7 @@ func newStatus() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		view := &statusView{flags: &f, config: config, out: out, notes: notesWriter(out, cmd.ErrOrStderr()), color: cli.WantColor(out.W)}
+		view := &statusView{cmd: cmd, flags: &f, config: config, out: out, notes: notesWriter(out, cmd.ErrOrStderr()), color: cli.WantColor(out.W)}
 		if !wide {
 			view.screen = out.W
 		}
@@ -89,6 +89,7 @@ func newStatus() *cobra.Command {
 
 // statusView shows the members once or many times.
 type statusView struct {
+	cmd     *cobra.Command
 	flags   *conn.ClientFlags
 	config  clientv3.Config
 	out     *cli.Printer
@@ -127,6 +128,13 @@ func (v *statusView) collect(ctx context.Context) ([]memberStatus, error) {
 		return nil, err
 	}
 	v.members = members
+	for i := range rows {
+		r := &rows[i]
+		r.Next = withConnection(v.cmd, &v.flags.Flags, r.Next)
+		for n := range r.Notices {
+			r.Notices[n].Next = withConnection(v.cmd, &v.flags.Flags, r.Notices[n].Next)
+		}
+	}
 	return rows, errors.Join(verdict(rows), whyPartial(rows, cmp.Or(openErr, err)))
 }
 

@@ -50,19 +50,21 @@ func TestFullClusterRecoversByTheCommandOfStatus(t *testing.T) {
 	c := startCluster(t, 3, "--quota-backend-bytes=1000000")
 	first, third := c.Members[0], c.Members[2]
 	cli, at := connect(t, first.ClientURL), " --endpoints="+first.ClientURL
+	named := " --endpoints " + first.ClientURL
 	for range 17 {
 		must(cli.Put(patient(t), "k", strings.Repeat("x", 50_000)))(t)
 	}
 	catchUp(t, c.Members...)
 	wantReport(t, "status"+at, 0, `notice for n., n., n.: 831.2 KiB of the 976.6 KiB quota is used \(85%\), of which 782.3 KiB is history; .*writes stop`,
-		"→ discard the history: holdfast compaction --keep 0")
+		"→ discard the history: holdfast compaction --keep 0"+named)
+	wantReport(t, "doctor"+at, 1, "holdfast compaction --keep 0"+named)
 	poll.Within(t, poll.Limit, func() error {
 		return mismatch(string(must(first.Log())(t)), `"warn".*the data is near the quota.*"history-bytes":\d+.*writes stop.*holdfast compaction --keep 0`)
 	})
 
 	fillQuota(t, cli, 50_000, func(int) string { return "k" })
 	awaitState(t, first, "n1", "full")
-	wantReport(t, "status"+at, 69, "holdfast compaction --keep 0\n +writes then resume")
+	wantReport(t, "status"+at, 69, "holdfast compaction --keep 0"+named+"\n +writes then resume")
 	wantReport(t, "compaction --keep 0"+at, 0)
 	retry(patient(t), t, func(ctx context.Context) error { return errorOf(cli.Put(ctx, "k", "v")) })
 
@@ -72,7 +74,7 @@ func TestFullClusterRecoversByTheCommandOfStatus(t *testing.T) {
 	awaitState(t, first, "n3", "full")
 	check(t, third.Kill())
 	awaitState(t, first, "n1", "alarm")
-	wantReport(t, "status"+at, 69, "holdfast compaction --keep 0\n +then allow writes again: holdfast alarm disarm")
+	wantReport(t, "status"+at, 69, "holdfast compaction --keep 0"+named+"\n +then allow writes again: holdfast alarm disarm"+named)
 	wantReport(t, "compaction --keep 0"+at, 0)
 	wantReport(t, "status"+at, 69, "NOSPACE was raised for n3.*\n +→ the data fits: holdfast alarm disarm")
 	wantReport(t, "alarm disarm"+at, 0)

@@ -93,7 +93,7 @@ func (a *audit) logAlarms(s *state.State) {
 			continue
 		}
 		if log := a.logger("alarm raised", a.alarmsAt+1); log != nil {
-			log.Warn("alarm raised", append(alarmFields(alarm), "action", "fix the cause that holdfast status shows, then run holdfast alarm disarm")...)
+			log.Warn("alarm raised", append(alarmFields(alarm), "action", "run holdfast status, which shows the cause and the next step")...)
 		}
 	}
 	for _, alarm := range a.alarms {
