@@ -81,6 +81,10 @@ var wrongGuesses = []struct {
 	{"kv count", 64, "get --prefix PREFIX --count-only", "get --count-only"},
 	{"get --count-only /app", 1, "get --prefix /app/ --count-only", "get --prefix /app/ --count-only"},
 	{"create k v", 64, "--if-revision 0", "put created v --if-revision 0"},
+	{"replace n1", 64, "member replace NAME", "member replace --help"},
+	{"env /app/ --watch -- false", 64, "use --restart", "env --restart --help"},
+	{"register k v --interval 1", 64, "use --check-interval", "register --check-interval 1 --help"},
+	{"export conf", 0, "kv export PREFIX", "kv export conf/"},
 	{"export missing/app", 1, "kv export PREFIX", "kv export /app/"},
 	{"--help", 0, "\n  completion ", "completion bash"},
 	{"ls -l", 64, "get --prefix PREFIX -o json", "get --prefix /app/ -o json"},
@@ -129,7 +133,7 @@ func TestWrongGuessesNameWhatWorks(t *testing.T) {
 		}
 		return out
 	}
-	for _, args := range []string{"put /app/a 1", "put /app/b 2", "export backups/b.db"} {
+	for _, args := range []string{"put /app/a 1", "put /app/b 2", "put conf/a 1", "export backups/b.db"} {
 		succeeds(args)
 	}
 	for _, g := range wrongGuesses {
@@ -144,6 +148,9 @@ func TestWrongGuessesNameWhatWorks(t *testing.T) {
 		succeeds(g.works)
 	}
 
+	if out := succeeds("export con"); strings.Contains(out, "kv export") {
+		t.Errorf("a name that is no folder of keys got a note, which cron would mail: %s", out)
+	}
 	succeeds("put /app/* star")
 	if out := succeeds("get /app/*"); !strings.HasPrefix(out, "star\n") {
 		t.Errorf(`a key with "*" in its name: got %q`, out)

@@ -55,7 +55,10 @@ func connectAndExport(cmd *cobra.Command, f *conn.Flags, path string, replace bo
 	if err != nil {
 		return savedSnapshot{}, err
 	}
-	saved, err := saveNewest(cmd.Context(), f, config, path, saveOptions{replace: replace, rescue: true})
+	saved, err := saveNewest(cmd.Context(), f, config, path, saveOptions{replace: replace, rescue: true, checkName: !replace})
+	if saved.namesFolder { // a refusal would let any new key stop a scheduled export
+		fmt.Fprintf(cmd.ErrOrStderr(), "Note: %q is a snapshot of the whole store; for the keys below that name, use \"%s kv export PREFIX\"\n", path, cmd.Root().Name())
+	}
 	if err == nil && saved.endpoint != config.Endpoints[0] { // the usual run stays silent, because cron mails any text
 		fmt.Fprintln(cmd.ErrOrStderr(), "the snapshot is from", saved.endpoint)
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -36,6 +37,8 @@ type savedSnapshot struct {
 	file    string          // differs from the requested path if that has a file that must stay
 	foreign []string        // endpoints of another cluster or lineage
 	newer   []newerEndpoint // endpoints of the same history, which sent no snapshot
+	// namesFolder is set if keys begin with the path and a slash, and saveOptions.checkName is set.
+	namesFolder bool
 }
 
 type newerEndpoint struct {
@@ -44,8 +47,9 @@ type newerEndpoint struct {
 }
 
 type saveOptions struct {
-	replace bool // a regular file at the path
-	rescue  bool // wait only briefly for a quorum
+	replace   bool // a regular file at the path
+	rescue    bool // wait only briefly for a quorum
+	checkName bool // find out whether the user may have meant a prefix
 }
 
 // saveNewest saves the newest data that the endpoints can send. It chooses the source for export, snapshot save and
@@ -66,8 +70,10 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 		}
 		got, err := export(c.session.Context, c.session.Client, path+partSuffix, f.Timeout)
 		if err == nil {
+			namesFolder := o.checkName && hasKeys(c.session, path+"/", f.Timeout)
 			saved := s.describe(c, got)
 			err = saved.publish(path)
+			saved.namesFolder = namesFolder
 			return saved, err
 		}
 		if errors.As(err, new(*fs.PathError)) { // no other source would help
@@ -76,6 +82,14 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 		c.err = c.session.Explain(err)
 		failed = cmp.Or(failed, c)
 	}
+}
+
+// hasKeys reports whether a member has keys with a prefix. It needs no quorum, and returns false after an error.
+func hasKeys(session *conn.Session, prefix string, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(session.Context, timeout)
+	defer cancel()
+	resp, err := session.Client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly(), clientv3.WithSerializable())
+	return err == nil && resp.Count > 0
 }
 
 // publish gives the received file its name. A snapshot that may lack writes replaces no file. Its name then has the

@@ -39,10 +39,13 @@ const (
 	searchAdvice   = `to search keys and values, use "holdfast get --prefix PREFIX | grep TEXT"`
 	waitAdvice     = `to wait for a key, use "until holdfast get KEY; do sleep 1; done"`
 
-	swapValueAdvice = `to replace only a known value, use this transaction, which prints SUCCESS or FAILURE:
-  printf 'value("KEY") = "OLD"\n\nput KEY NEW\n\n\n' | holdfast txn`
-	incrementAdvice = `to add to the number in an existing key, let every writer use a lock:
-  holdfast lock locks/KEY -- sh -c 'n=$(holdfast get KEY) && holdfast put --if-held "$ETCD_LOCK_KEY" -- KEY $((n + 1))'`
+	swapValueAdvice = `to replace only a known value, use this transaction, which fails for any other value:
+  printf 'value("KEY") = "OLD"\n\nput KEY NEW\n\n\n' | holdfast txn | grep -x SUCCESS`
+	// counterAdvice lacks the operator and its operand.
+	counterAdvice = `to change the number in an existing key, let every writer use a lock:
+  holdfast lock locks/KEY -- sh -c 'n=$(holdfast get KEY) && holdfast put --if-held "$ETCD_LOCK_KEY" -- KEY $((n `
+	incrementAdvice = counterAdvice + `+ 1))'`
+	decrementAdvice = counterAdvice + `- 1))'`
 )
 
 var commandGuesses = []guess{
@@ -57,8 +60,10 @@ var commandGuesses = []guess{
 	// Keys
 	{"", "keys scan tree", `use "holdfast ls [DIRECTORY]" for one level, or "holdfast get --prefix PREFIX --keys-only" for all levels`},
 	{"", "find search grep query", searchAdvice},
-	{"", "cas compare-and-swap compare-and-set swap replace", swapAdvice + "; " + swapValueAdvice},
-	{"", "incr incrby inc increment decr decrby dec decrement counter", incrementAdvice},
+	{"", "cas compare-and-swap compare-and-set swap", swapAdvice + "; " + swapValueAdvice},
+	{"", "replace", `for a member, use "holdfast member replace NAME"; ` + swapValueAdvice},
+	{"", "incr incrby inc increment counter", incrementAdvice},
+	{"", "decr decrby dec decrement", decrementAdvice},
 	{"", "setnx mk create add insert put-if-absent", newKeyAdvice},
 	{"", "wait await wait-for", waitAdvice},
 	{"", "setex expire", expiryAdvice},
@@ -134,6 +139,8 @@ var flagGuesses = []guess{
 	{"get", "detailed", "use -o json, which has the revisions and the lease"},
 	{"get", "all", `use "holdfast get --prefix ''"`},
 	{"get", "watch follow f", `use "holdfast watch KEY"`},
+	{"env", "watch follow reload", "use --restart"},
+	{"register", "interval", "use --check-interval, with --check"},
 	{"ls", "R r recursive recurse prefix", allKeysAdvice},
 	{"ls", "l la al", `use "holdfast get --prefix PREFIX -o json" for values, revisions and leases`},
 

@@ -2,7 +2,6 @@ package cmdline
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -10,8 +9,6 @@ import (
 	"sync"
 
 	"github.com/spf13/cobra"
-
-	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
 // keyFile matches the name of a file of settings, or a prefix of keys.
@@ -41,10 +38,10 @@ func checkSnapshotName(root *cobra.Command, args []string) error {
 	return nil
 }
 
-// noteExportedPrefix covers an export to a name without an extension, such as /app, which may be a prefix or a file.
-// After a success, only a terminal gets the note, because cron mails any text.
+// noteExportedPrefix covers a failed export to a name without an extension, such as /app, which may be a prefix or a file.
+// An export that succeeds asks the store instead.
 func noteExportedPrefix(root *cobra.Command, args []string, failed bool) {
-	if args[0] != "export" || !failed && !cli.IsTerminal(os.Stderr) {
+	if args[0] != "export" || !failed {
 		return
 	}
 	if names := operands(subcommand(root, "export").Flags(), args[1:]); len(names) == 1 && path.Ext(names[0]) == "" {

@@ -87,7 +87,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 
 // flagAdvice returns the alternative to a flag of another tool, or "".
 func flagAdvice(cmd *cobra.Command, name string) string {
-	if strings.Contains(cmd.Use, "-- COMMAND") && cmd.Flags().NArg() > 1 {
+	if strings.Contains(cmd.Use, "-- COMMAND") && cmd.Flags().NArg() > 1+strings.Count(cmd.Use, " VALUE") {
 		return "" // probably a flag of COMMAND
 	}
 	_, path, _ := strings.Cut(cmd.CommandPath(), " ")

@@ -23,6 +23,8 @@ func TestAdviceForEverydayTasksDoesTheJob(t *testing.T) {
 	for _, c := range []struct{ guess, then, want string }{
 		{"create k v", "get app/n", "\n1\n"},
 		{"put k v --if-value old", "get app/n", "\n41\n"},
+		{"decr k", "get app/n", "\n40\n"},
+		{"inc k", "get app/n", "\n41\n"},
 		{"incr k", "get app/n", "\n42\n"},
 		{"count", "", "1\n"},
 		{"wait k", "", "42\n"},
@@ -37,5 +39,8 @@ func TestAdviceForEverydayTasksDoesTheJob(t *testing.T) {
 			script += " && holdfast " + c.then
 		}
 		shell(script, 0, c.want)
+		if strings.Contains(c.guess, "--if-value") { // the value has changed
+			shell(script, 1, "")
+		}
 	}
 }
