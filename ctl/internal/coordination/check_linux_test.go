@@ -42,14 +42,14 @@ func TestKeyFollowsTheCheck(t *testing.T) {
 	}
 }
 
-// The child of a check holds a file lock, which the next check must find free.
+// The children of a check hold a file lock, which the next check must find free. timeout leaves the process group.
 func TestHungCheckIsKilledWithItsChildren(t *testing.T) {
 	f := start(t, 1)
 	c := f.Client()
 	f.setCheck("true")
 	p := f.run("register k v --check-timeout 1"+checked, service)
 	f.awaitValue(c, "v")
-	f.setCheck("exec 9>file; flock -n 9 || echo overlap >>log; echo ran >>log; sleep 3600 & wait")
+	f.setCheck("exec 9>file; flock -n 9 || echo overlap >>log; echo ran >>log; sleep 3600 & timeout 60 sleep 60 | cat")
 	f.awaitValue(c, "")
 	p.prints("no result within 1s")
 	var log []byte

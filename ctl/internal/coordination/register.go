@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -29,11 +29,15 @@ deleted when COMMAND exits. Without COMMAND, keep the key until Ctrl-C. If the k
 or expires, as after an outage, the key is written again. register never stops COMMAND.
 
 With --check, the key exists only while the check passes: not before the first success, and
-not after a failure or a timeout. Checks never overlap.
+not after a failure or a timeout. Checks never overlap. The key is also deleted before each
+restart by "holdfast env --restart", if env is COMMAND, or a script starts env with exec.
 
 At SIGTERM or SIGINT, register first deletes the key, waiting at most a second, and then passes
 the signal on. COMMAND also gets SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 and SIGWINCH, but no other
-signal. It gets the standard streams, but not the store's password, unless COMMAND is holdfast.
+signal. After SIGTERM, register waits for COMMAND's whole process group.
+
+COMMAND gets the standard streams, but no flag such as --user. A password in $HOLDFAST_USER or
+$HOLDFAST_PASSWORD reaches COMMAND only if COMMAND is holdfast, and never reaches the check.
 
 An instance replaces the leased key that it finds at its start, such as an older instance's
 key. Later it replaces only an older instance's key, and so undoes no edit. A key without a
@@ -70,6 +74,7 @@ func newRegister() *cobra.Command {
 		Long:  registerHelp,
 		Example: `  holdfast register services/web/web1 10.0.0.1:80 -- ./server
   holdfast register services/web/web1 10.0.0.1:80 --check 'curl -fsS 10.0.0.1/health' -- ./server
+  holdfast register services/web/web1 10.0.0.1:80 -- holdfast env /app/ --restart -- ./server
   holdfast register services/db/db1 10.0.0.2:5432 --ttl 30   # until Ctrl-C`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && args[0] == "" {
@@ -82,7 +87,7 @@ func newRegister() *cobra.Command {
 	r.Bind(cmd)
 	r.check.bind(cmd)
 	cmd.Flags().Var(&r.ttl, "ttl", "TTL of the lease, and so the time for which a crashed instance stays listed: 30, 30s or 5m")
-	cmd.Flags().BoolVar(&r.startAnyway, "start-anyway", false, "if the cluster is unavailable at the start, run COMMAND and register later")
+	cmd.Flags().BoolVar(&r.startAnyway, "start-anyway", false, "if the cluster is unavailable or full at the start, run COMMAND and register later")
 	return cmd
 }
 
@@ -152,7 +157,7 @@ func (r *registration) enter(ctx context.Context) error {
 		}
 	}
 	unavailable := err != nil && !r.cluster.refused(err) && !errors.Is(err, errUnleased)
-	if err == nil || errors.Is(err, errTaken) || unavailable && r.startAnyway {
+	if err == nil || errors.Is(err, errTaken) || r.startAnyway && (unavailable || errors.Is(err, rpctypes.ErrNoSpace)) {
 		r.report(err)
 		return nil
 	}
@@ -187,10 +192,7 @@ func (r *registration) serve(ctx context.Context) error {
 	if len(r.signals) > 0 {
 		return r.abandon(<-r.signals)
 	}
-	var link, far *os.File
-	if isThisProgram(r.command.Path) && strings.Contains(r.command.String(), " --restart") {
-		link, far = platform.LinkChild(r.command)
-	}
+	link, far := platform.LinkChild(r.command) // any script may end with "exec holdfast env --restart"
 	err := r.startJob()
 	far.Close()
 	if err != nil {
@@ -203,10 +205,16 @@ func (r *registration) serve(ctx context.Context) error {
 }
 
 // supervise returns when the command has exited. It withdraws the key before the service is stopped or restarted.
+// After SIGTERM, it waits for the command's whole group, because a shell exits before its service has drained.
 func (r *registration) supervise(ctx context.Context, link *os.File) {
 	messages := announcements(link)
-	for restarting := false; r.exitedAt.IsZero() || r.relayed; {
+	for restarting := false; r.exitedAt.IsZero() || r.relayed || r.terminated && r.job.Running(); {
+		var poll <-chan time.Time // nil until the command has exited
+		if !r.exitedAt.IsZero() {
+			poll = time.After(leftoverPollMin)
+		}
 		select {
+		case <-poll:
 		case received := <-r.signals:
 			if (received == syscall.SIGTERM || received == syscall.SIGINT) && !r.stopping {
 				r.unlist(ctx)

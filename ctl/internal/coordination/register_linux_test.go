@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -174,4 +175,15 @@ func TestFirstRegistrationFails(t *testing.T) {
 	p.prints("serving")
 	f.Restart(0)
 	f.awaitValue(f.Client(), "v")
+}
+
+func TestStartAnywayOnAFullCluster(t *testing.T) {
+	f := start(t, 1)
+	c := f.Client()
+	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE}
+	must(pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(t.Context(), alarm))
+	f.run("register k v", service).exits(cli.ExitNo)
+	f.run("register k v --start-anyway", service).prints("serving")
+	must(c.AlarmDisarm(t.Context(), &clientv3.AlarmMember{}))
+	f.awaitValue(c, "v")
 }

@@ -50,7 +50,7 @@ type Restarter struct {
 func (r *Restarter) Bind(cmd *cobra.Command) {
 	r.killAfter.Duration = 30 * time.Second
 	cmd.Flags().BoolVar(&r.Enabled, "restart", false, "stop and restart COMMAND when its variables change")
-	cmd.Flags().Var(&r.killAfter, "kill-after", "with --restart: time from SIGTERM to SIGKILL in a restart; 0 for no limit")
+	cmd.Flags().Var(&r.killAfter, "kill-after", "with --restart: time until SIGKILL in a restart, or for processes that outlast COMMAND in a stop; 0 for no limit")
 }
 
 // CheckFlags refuses flags that would have no effect.
@@ -147,19 +147,22 @@ func (r *Restarter) runLatest() (again bool, err error) {
 		case <-r.changed:
 			if names := changedVariables(current.Env, r.latest.Load().Env); names != "" && !r.stopping {
 				r.logf("restarting the command after a change of %s", names)
-				r.stopJob()
+				r.announceStop()
+				r.signalJob(syscall.SIGTERM)
+				r.awaitJob()
 				return !r.stopping, nil
 			}
 		}
 	}
+	if r.stopping { // a shell exits before its service has drained
+		r.awaitJob()
+	}
 	return false, nil
 }
 
-// stopJob returns when all processes of the command have exited, including its daemons.
-func (r *Restarter) stopJob() {
-	r.announceStop()
+// awaitJob returns when all processes of a signaled command have exited, including its daemons.
+func (r *Restarter) awaitJob() {
 	due := syscall.SIGTERM
-	r.job.Signal(due)
 	var deadline <-chan time.Time
 	if r.killAfter.Duration > 0 {
 		deadline = time.After(r.killAfter.Duration)
@@ -167,7 +170,7 @@ func (r *Restarter) stopJob() {
 	for r.exitedAt.IsZero() || r.relayed || r.job.Running() || r.job.SignalStrays(due, true) {
 		select {
 		case <-deadline:
-			r.logf("the command still runs %v after SIGTERM (--kill-after): killing the command", r.killAfter.Duration)
+			r.logf("the command still runs after %v (--kill-after): killing the command", r.killAfter.Duration)
 			due = syscall.SIGKILL
 			r.job.Signal(due)
 			r.job.SignalStrays(due, true)

@@ -32,6 +32,7 @@ type wrapper struct {
 	interrupted bool           // SIGINT was received
 	ctrlC       bool           // SIGINT came from the terminal, so the command's exit code is irrelevant
 	stopping    bool           // a signal has asked the job to end
+	terminated  bool           // the job got SIGTERM
 	doubtful    syscall.Signal // the last SIGHUP or SIGQUIT, which many services survive
 	reload      syscall.Signal // the last signal that only the command got
 	relayed     bool           // the SIGINT that this process sent to its own group has yet to arrive
@@ -60,7 +61,7 @@ func (w *wrapper) abandon(s os.Signal) error {
 
 // startJob starts the command. The caller closes w.job.
 func (w *wrapper) startJob() (err error) {
-	w.exitedAt, w.doubtful, w.reload = time.Time{}, 0, 0 // of an earlier job
+	w.exitedAt, w.terminated, w.doubtful, w.reload = time.Time{}, false, 0, 0 // of an earlier job
 	signal.Notify(w.signals, append(cli.EndSignals(), platform.JobSignals...)...)
 	w.job, err = platform.StartJob(w.command)
 	if err != nil {
@@ -104,6 +105,7 @@ func (w *wrapper) forward(received syscall.Signal) {
 	if ending && exited && !w.stopping { // the signal cuts short the work of the remaining processes
 		w.code = cmp.Or(w.code, exitSignal+int(received))
 	}
+	draining := ending && w.terminated && !w.stopping // for a restart; many servers abort at a second signal
 	w.stopping = w.stopping || ending
 	if received == syscall.SIGINT {
 		w.interrupted = true
@@ -114,9 +116,14 @@ func (w *wrapper) forward(received syscall.Signal) {
 	}
 	if !exited && w.job.Reload(received) {
 		w.reload = received
-		return
+	} else if !draining {
+		w.signalJob(received)
 	}
-	w.job.Signal(received)
+}
+
+func (w *wrapper) signalJob(s syscall.Signal) {
+	w.terminated = w.terminated || s == syscall.SIGTERM
+	w.job.Signal(s)
 }
 
 // endIfInterrupted flushes the log, and ends this process by SIGINT after Ctrl-C, as flock(1) does. After any other

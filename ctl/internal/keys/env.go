@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/coordination"
 	"github.com/holdfast-db/holdfast/ctl/internal/guard"
+	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -27,7 +28,8 @@ All keys are read at one revision. COMMAND then replaces this process, and sees 
 
 With --restart, env stays, and passes signals on as "holdfast register" does. After a change of
 the variables, COMMAND's processes get SIGTERM, and COMMAND starts again once all have exited.
-An outage or a refused change leaves COMMAND running. If COMMAND exits by itself, so does env.
+A stop also waits for all. An outage or a refused change leaves COMMAND running. If COMMAND
+exits by itself, so does env.
 
 Whoever can write below PREFIX controls COMMAND, because many variables make a program load
 code. COMMAND also inherits this environment, except for the store's password or token.
@@ -59,6 +61,7 @@ func newEnv() *cobra.Command {
 		Long:  envHelp,
 		Example: `  holdfast env /app/ -- ./server
   holdfast env /app/ --restart -- ./server
+  holdfast register services/web/web1 10.0.0.1:80 -- holdfast env /app/ --restart -- ./server
   holdfast env /shared/ /app/ --override PORT -- sh -c 'echo "$DB_HOST:$PORT"'   # /app/port wins`,
 		Args: f.checkArgs,
 		RunE: cli.Run(f.run),
@@ -72,6 +75,11 @@ func newEnv() *cobra.Command {
 }
 
 func (f *envFlags) checkArgs(cmd *cobra.Command, args []string) error {
+	for _, given := range f.override {
+		if name, _ := keyfile.VariableName(given); name != given { // as in "--override /shared/ /app/"
+			return fmt.Errorf("%q is not the name of a variable: give --override names such as PORT,DB_HOST", given)
+		}
+	}
 	switch dash := cmd.ArgsLenAtDash(); {
 	case dash == 0 || len(args) == 0:
 		return fmt.Errorf("no PREFIX was given; usage: %s", cmd.UseLine())

@@ -36,6 +36,7 @@ func TestEnvRefusals(t *testing.T) {
 		holdfast.Expect(t, "env "+prefixes+" -- false", cli.ExitData, want)
 	}
 	holdfast.Expect(t, "env a/ app -- false", cli.ExitNo, "the prefix app/ has no keys")
+	holdfast.Expect(t, "env --override a/ digit/ -- false", cli.ExitUsage, `"a/" is not the name of a variable`)
 	holdfast.Expect(t, "env / -- false", cli.ExitUsage, "names nothing")
 	holdfast.Expect(t, "env a/ --kill-after 1 -- false", cli.ExitUsage, "add --restart")
 	holdfast.Expect(t, "env a/ false", cli.ExitUsage, "no command follows")

@@ -140,10 +140,12 @@ func setPath(path string) (restore func()) {
 	return func() { _ = os.Setenv("PATH", old) }
 }
 
-// Try reports variables that exceed the system's limit. Only an exec can tell, so Try gives them to an idle shell.
+// Try reports variables that exceed the system's limit. Only an exec can tell, so Try gives them to this program,
+// which exists even in a container without a shell.
 func (v *variables) Try(ctx context.Context, program *exec.Cmd) error {
-	trial := platform.ShellCommand("exit")
-	trial.Args = append(trial.Args, program.Args...)
+	own, _ := os.Executable() // after an error, the trial accepts the variables
+	trial := exec.Command(own, "--version")
+	trial.Args = append(trial.Args, program.Args...) // ignored, but they count toward the limit
 	trial.Env = program.Env
 	if platform.Is(platform.RunAside(ctx, trial), syscall.E2BIG) {
 		return v.sizeError()

@@ -7,11 +7,16 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // linkVariable has the parent's process ID and the descriptor of a link. The ID keeps a later descendant, in which that
 // descriptor may be another file, from using the link.
 const linkVariable = "_HOLDFAST_LINK"
+
+// linkDescriptorMin keeps a link from the descriptors that scripts choose, as in "exec 9>lock".
+const linkDescriptorMin = 150
 
 // LinkChild creates a connection whose far end the process of cmd gets from ParentLink. The caller closes the far end
 // after the start. Both ends are nil after an error.
@@ -19,6 +24,10 @@ func LinkChild(cmd *exec.Cmd) (near, far *os.File) {
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return nil, nil
+	}
+	if high, err := unix.FcntlInt(uintptr(ends[1]), unix.F_DUPFD, linkDescriptorMin); err == nil {
+		_ = syscall.Close(ends[1])
+		ends[1] = high
 	}
 	cmd.Env = append(cmd.Environ(), fmt.Sprintf("%s=%d %d", linkVariable, os.Getpid(), ends[1]))
 	return openLink(ends[0]), os.NewFile(uintptr(ends[1]), "link")
@@ -28,6 +37,9 @@ func LinkChild(cmd *exec.Cmd) (near, far *os.File) {
 func ParentLink() *os.File {
 	var parent, fd int
 	if _, err := fmt.Sscan(os.Getenv(linkVariable), &parent, &fd); err != nil || parent != os.Getppid() {
+		return nil
+	}
+	if _, err := syscall.Getsockname(fd); err != nil { // a script has closed or replaced the descriptor
 		return nil
 	}
 	return openLink(fd)

@@ -67,10 +67,17 @@ func childEvents(children int) iter.Seq2[int, syscall.WaitStatus] {
 }
 
 // RunAside runs a short command in a process group of its own, also beside a Job. The group is killed when the command
-// exits, ctx ends or this process dies. As with a Job, this process can't wait for a child in any other way.
+// exits. If ctx ends or this process dies, Linux also finds the descendants that have left the group, as timeout does.
+// As with a Job, this process can't wait for a child in any other way.
 func RunAside(ctx context.Context, cmd *exec.Cmd) error {
-	guard := startGuard("")
-	defer guard.dismiss()
+	guard := startGuard(fmt.Sprint(markDescendants(cmd)))
+	defer func() {
+		if ctx.Err() == nil {
+			guard.dismiss()
+		} else {
+			(*sentinel)(guard).stop() // as at the death of this process
+		}
+	}()
 	cmd.SysProcAttr = ChildAttributes(syscall.SIGKILL)
 	exited := make(chan int, 1)
 	err := startReaped(func() error {

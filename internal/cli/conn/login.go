@@ -161,7 +161,7 @@ func AskPassword(terminal, prompt *os.File, question string) (string, error) {
 }
 
 // withheld follows advice to set a variable that WithoutSecrets may have removed.
-const withheld = " (holdfast env withholds the password from its command)"
+const withheld = " (holdfast env and register withhold the password from commands and checks)"
 
 const loginHelp = `login required: authentication is enabled (%w)
   with a password:     --user NAME, which prompts for the password, or $HOLDFAST_USER and $HOLDFAST_PASSWORD` + withheld + `

@@ -70,7 +70,7 @@ func TestPipedPasswordIsReadOnce(t *testing.T) {
 }
 
 func TestAdviceNamesTheWithheldPassword(t *testing.T) {
-	if err := new(LoginFlags).Explain(rpctypes.ErrUserEmpty); !strings.Contains(err.Error(), "holdfast env withholds") {
+	if err := new(LoginFlags).Explain(rpctypes.ErrUserEmpty); !strings.Contains(err.Error(), "env and register withhold") {
 		t.Errorf("got %q, want the reason why the variables may have no effect", err)
 	}
 }

@@ -103,6 +103,25 @@ func TestEnvRestartLeavesTheCommandRunning(t *testing.T) {
 	}
 }
 
+// The root directory has only two programs and their libraries, as a minimal container image does.
+func TestEnvRestartRefusesALargeValueWithoutAShell(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	if os.Geteuid() != 0 || os.Getpagesize() != 4096 {
+		t.Skip("chroot needs root, and the limit for one variable is 32 pages")
+	}
+	url := startCluster(t, 1).Members[0].ClientURL
+	c := connect(t, url)
+	must(c.Put(patient(t), "/app/x", "1"))(t)
+	const script = `cp "$H" holdfast; cp "$(command -v tail)" tail; cp --parents $(ldd holdfast tail | grep -o '/[^ ]*' | sort -u) .
+mkdir -p dev proc/self; : >dev/null; ln -s /holdfast proc/self/exe; echo serving >text
+PATH=$PATH:/usr/sbin; exec chroot . /holdfast env /app/ --restart -- /tail -f /text`
+	j := startJob(t, t.TempDir(), script, false, "HOLDFAST_ENDPOINTS="+url)
+	j.prints(t, "serving")
+	must(c.Put(patient(t), "/app/x", strings.Repeat("x", 1<<20)))(t)
+	j.prints(t, "the command keeps its variables")
+}
+
 // Each instance leaves a daemon that ignores SIGTERM, and holds a file lock.
 func TestEnvRestartKillsEveryProcessFirst(t *testing.T) {
 	t.Parallel()

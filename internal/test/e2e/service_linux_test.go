@@ -10,10 +10,12 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -28,6 +30,10 @@ func init() {
 	if len(os.Args) == 2 && os.Args[1] == webArgument {
 		fmt.Println("web:", webServer())
 		os.Exit(3)
+	}
+	if len(os.Args) == 2 && os.Args[1] == drainArgument {
+		drainingServer()
+		os.Exit(0)
 	}
 }
 
@@ -115,7 +121,7 @@ func (s *webService) stops(greeting string) {
 }
 
 func (s *webService) signalServer(signal syscall.Signal) {
-	pid := must(strconv.Atoi(string(must(os.ReadFile(filepath.Join(s.dir, "pid")))(s.t))))(s.t)
+	pid := must(strconv.Atoi(strings.TrimSpace(string(must(os.ReadFile(filepath.Join(s.dir, "pid")))(s.t)))))(s.t)
 	must(0, syscall.Kill(pid, signal))(s.t)
 }
 
@@ -130,7 +136,8 @@ func TestServiceIsListedOnlyWhileItServes(t *testing.T) {
 		register = `"$H" register web/a "$ADDRESS" --ttl 1h --check-interval 0.2 --check 'echo >>checks; curl -fsS --noproxy "*" "$ADDRESS"' -- `
 		env      = `"$H" env /shared/ /app/ --restart --kill-after 0 -- `
 	)
-	for name, wrappers := range map[string]string{"register first": register + env, "env first": env + register} {
+	const script = `bash -c 'exec 3>a 4>a 5>a 6>a 7>a 8>a 9>a 10>a 11>a 12>a; exec "$@"' script `
+	for name, wrappers := range map[string]string{"register first": register + env, "env first": env + register, "script": register + script + env} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cluster := startCluster(t, 3)
@@ -207,5 +214,58 @@ func TestServiceAtATerminal(t *testing.T) {
 				t.Errorf("want two instances, and the end of the script:\n%s", out)
 			}
 		})
+	}
+}
+
+// drainArgument makes the test binary run drainingServer.
+const drainArgument = "run-draining-server"
+
+// drainingServer reports each SIGTERM. After the first, the server drains for a second, in which a wrapper that doesn't
+// wait would exit, and a second signal would arrive. The drain lasts until the file "hold" is gone.
+func drainingServer() {
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, syscall.SIGTERM)
+	fmt.Println("serving", os.Getenv("NAME"))
+	<-signals
+	fmt.Println("draining")
+	for held := true; held; time.Sleep(time.Second) {
+		held = syscall.Access("hold", 0) == nil
+	}
+	fmt.Println("drained with", len(signals), "more signals")
+}
+
+func TestServiceBelowAShellDrainsUndisturbed(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	const register, env = `"$H" register web/a here -- `, `"$H" env /app/ --restart -- `
+	for name, wrappers := range map[string]string{"env": env, "register first": register + env, "env first": env + register} {
+		for _, when := range []string{"after", "during"} {
+			t.Run(name+", stop "+when+" a restart", func(t *testing.T) {
+				t.Parallel()
+				url, dir := startCluster(t, 1).Members[0].ClientURL, t.TempDir()
+				s := &webService{t: t, store: connect(t, url), dir: dir}
+				s.configure("", "ann")
+				j := startJob(t, dir, `: >hold; `+wrappers+`sh -c '"$WEB" `+drainArgument+`; true' & echo $! >pid; wait $!; echo exited`,
+					false, "WEB="+must(os.Executable())(t), "HOLDFAST_ENDPOINTS="+url)
+				j.prints(t, "serving ann")
+				s.configure("", "bob")
+				j.prints(t, "draining")
+				want := "draining\ndrained with 0 more signals\n"
+				if when == "during" {
+					s.signalServer(syscall.SIGTERM)
+				}
+				must(0, os.Remove(filepath.Join(dir, "hold")))(t)
+				if when == "after" {
+					j.prints(t, "serving bob")
+					s.signalServer(syscall.SIGTERM)
+					want += "serving bob\n" + want
+				}
+				j.prints(t, "exited")
+				got := regexp.MustCompile(`(?m)^(drain|serving|exited).*\n`).FindAllString(j.out.String(), -1)
+				if strings.Join(got, "") != "serving ann\n"+want+"exited\n" {
+					t.Errorf("want each drain to end undisturbed, and before the exit:\n%s", &j.out)
+				}
+			})
+		}
 	}
 }
