@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
@@ -53,12 +54,12 @@ func newDu() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return out.Print(usage, "%s", usageText(usage))
+		return out.Print(usage, "%s", usageText(usage, guard.CommandLine(cmd, &f.Flags, "compaction --keep 0", nil, nil)))
 	})
 	return cmd
 }
 
-func usageText(u *diagnosis.Usage) string {
+func usageText(u *diagnosis.Usage, compaction string) string {
 	var page report
 	fmt.Fprintf(&page, "%s at revision %d uses %s", visible(u.Member), u.Revision, cli.BytesText(u.UsedBytes))
 	if u.QuotaBytes > 0 {
@@ -84,8 +85,8 @@ func usageText(u *diagnosis.Usage) string {
 	case u.Total.HistoryBytes == 0:
 		page.WriteString("\nthese keys have no history, so a compaction would free none of their bytes\n")
 	default:
-		fmt.Fprintf(&page, "\na compaction would free %s of these keys, and discard the history of all keys: holdfast compaction --keep 0\n",
-			cli.BytesText(u.Total.HistoryBytes))
+		fmt.Fprintf(&page, "\na compaction would free %s of these keys, and discard the history of all keys: %s\n",
+			cli.BytesText(u.Total.HistoryBytes), compaction)
 	}
 	return page.String()
 }

@@ -57,6 +57,7 @@ func TestFullClusterRecoversByTheCommandOfStatus(t *testing.T) {
 	catchUp(t, c.Members...)
 	wantReport(t, "status"+at, 0, `notice for n., n., n.: 831.2 KiB of the 976.6 KiB quota is used \(85%\), of which 782.3 KiB is history; .*writes stop`,
 		"→ discard the history: holdfast compaction --keep 0"+named)
+	wantReport(t, "du"+at, 0, "holdfast compaction --keep 0"+named)
 	wantReport(t, "doctor"+at, 1, "holdfast compaction --keep 0"+named)
 	poll.Within(t, poll.Limit, func() error {
 		return mismatch(string(must(first.Log())(t)), `"warn".*the data is near the quota.*"history-bytes":\d+.*writes stop.*holdfast compaction --keep 0`)
