@@ -24,7 +24,7 @@ func TestCloneBesideRunningCluster(t *testing.T) {
 			// On an empty directory, the flag only leaves its marker.
 			production := newCluster(t, 3, func(c *Config) { c.ForceNewCluster = marker != "none" && c.Name == "n3" })
 			if marker == "released" {
-				noError(t, os.WriteFile(filepath.Join(production.configs[2].DataDir, "forced.json"), []byte("{}"), 0o600))
+				noError(t, os.WriteFile(filepath.Join(production.configs[2].DataDir, "member", "forced.json"), []byte("{}"), 0o600))
 			}
 			testClone(t, production)
 		})
@@ -94,17 +94,17 @@ func TestCloneCrashAtEveryOperation(t *testing.T) {
 	noError(t, err, m.openOn(before))
 	for k, done := 1, false; !done; k++ {
 		killed := before.Clone()
-		found, err := replica.Salvage(killed, m.Data, m.WAL)
+		found, err := replica.Salvage(killed, m.Folder.Files, m.Folder.WAL)
 		noError(t, err)
 		killed.SetInjector(disk.StopAt(k))
 		s := offline.Startup{Log: m.cfg.Logger}
-		done = s.Clone(killed, m.dirs(), found, recovery.Settings{URLs: []string{"http://127.0.0.1:1"}}) == nil
+		done = s.Clone(killed, m.Folder, found, recovery.Settings{URLs: []string{"http://127.0.0.1:1"}}) == nil
 		cut := killed.Crash(rand.New(rand.NewPCG(1, uint64(k))), disk.CrashOptions{})
 		killed.Kill()
 		killed.SetInjector(nil)
 		for _, fs := range []*disk.Mem{killed, cut} {
 			noError(t, m.openOn(fs))
-			got, err := replica.Salvage(fs, m.Data, m.WAL)
+			got, err := replica.Salvage(fs, m.Folder.Files, m.Folder.WAL)
 			if err != nil || got.Revision != original.Revision || done && got.Cluster == original.Cluster {
 				t.Fatalf("operation %d: %+v, %v", k, got, err)
 			}

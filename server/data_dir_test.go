@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +30,7 @@ func TestWALDir(t *testing.T) {
 		t.Errorf("in --wal-dir: %v", names)
 	}
 	for _, pattern := range []string{"*.wal", "super", "LOCK", "*.spare"} {
-		if names := glob(t, data, pattern); len(names) != 0 {
+		if names := slices.Concat(glob(t, data, pattern), glob(t, data, "member/"+pattern), glob(t, data, "member/wal/"+pattern)); len(names) != 0 {
 			t.Errorf("in --data-dir: %v", names)
 		}
 	}
@@ -42,7 +43,7 @@ func TestWALDir(t *testing.T) {
 		t.Errorf("%v, %v", info.Mode(), err)
 	}
 	// A snapshot but no log in the data directory: the error names the missing flag.
-	if err := os.WriteFile(filepath.Join(data, "snap", "0000000000000005-0000000000000001.snap"), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(data, "member", "snap", "0000000000000005-0000000000000001.snap"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	cfg := c.configs[0]

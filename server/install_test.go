@@ -3,11 +3,9 @@ package server
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -41,17 +39,6 @@ func install(command string, cfg Config, file string, o offline.ImportOptions) (
 	}
 	restored, err := offline.Restore(cfg, file, o)
 	return restored.Imported, err
-}
-
-// hasWholeMarker reports whether the marker of an installation exists, and isn't torn.
-func hasWholeMarker(fs disk.FS, dir string) bool {
-	file, err := fs.Open(filepath.Join(dir, installMarkerFile))
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-	var marker struct{ Command string }
-	return json.NewDecoder(io.NewSectionReader(file, 0, 1<<20)).Decode(&marker) == nil
 }
 
 func noError(t *testing.T, errs ...error) {
@@ -117,16 +104,9 @@ func TestInstallCrashAtEveryOperation(t *testing.T) {
 				_, err := offline.Import(onDisk(cfg, before), file, offline.ImportOptions{})
 				noError(t, err)
 			}
-			crashInstall(t, c.command, cfg, file, before, false)
+			crashInstall(t, c.command, cfg, file, before)
 		})
 	}
-}
-
-func TestSnapshotRestoreCrashAtEveryOperation(t *testing.T) {
-	cfg, content := stoppedWithSnapshot(t, 1)
-	cfg.DataDir = t.TempDir()
-	cfg.WALDir = cfg.DataDir
-	crashInstall(t, importCommand, cfg, fileWith(t, content), disk.NewMem(), true)
 }
 
 func onDisk(cfg Config, fs disk.FS) Config {
@@ -134,15 +114,16 @@ func onDisk(cfg Config, fs disk.FS) Config {
 	return cfg
 }
 
-func crashInstall(t *testing.T, command string, cfg Config, file string, before *disk.Mem, movable bool) {
-	options, refusals := offline.ImportOptions{RaiseRevision: 100, MovableFolder: movable}, 0
+func crashInstall(t *testing.T, command string, cfg Config, file string, before *disk.Mem) {
+	options, refusals := offline.ImportOptions{RaiseRevision: 100}, 0
+	folder := datadir.At(before, cfg.DataDir, cfg.WALDir).Folder
 	installed := func(fs disk.FS) bool {
-		found, err := replica.Salvage(fs, cfg.DataDir, cfg.WALDir)
+		found, err := replica.Salvage(fs, folder.Files, folder.WAL)
 		return err == nil && found.Revision == 102
 	}
 	names := func(fs disk.FS) []string {
-		list, _ := fs.List(cfg.DataDir) // the directory may be missing
-		return slices.DeleteFunc(list, func(name string) bool { return name == datadir.LockFile })
+		list, _ := fs.List(folder.Files) // the directory may be missing
+		return slices.DeleteFunc(list, func(name string) bool { return name == "wal" })
 	}
 	for k, done := 1, false; !done; k++ {
 		killed := before.Clone()
@@ -155,9 +136,6 @@ func crashInstall(t *testing.T, command string, cfg Config, file string, before 
 		for _, fs := range []*disk.Mem{killed, cut} {
 			marked := slices.Contains(names(fs), installMarkerFile)
 			advice := "holdfast " + command
-			if movable && hasWholeMarker(fs, cfg.DataDir) {
-				advice = "holdfast snapshot restore"
-			}
 			switch {
 			case !marked && installed(fs):
 				continue
@@ -258,27 +236,31 @@ func TestInstallRefusesSmallerCluster(t *testing.T) {
 	}
 }
 
-// An import into etcd's own directory starts with a warning, until etcd's database changes.
+// After an import into etcd's own directory, the member starts unless etcd's database has changed.
 func TestImportIntoEtcdDirectory(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs inode change times")
 	}
 	cfg, content := stoppedWithSnapshot(t, 1)
-	var log syncBuffer
-	cfg.DataDir, cfg.Logger = t.TempDir(), slog.New(slog.NewTextHandler(&log, nil))
-	database := datadir.Dirs{Data: cfg.DataDir}.Database()
-	noError(t, os.MkdirAll(filepath.Dir(database), 0o700), os.WriteFile(database, content, 0o600))
-	awaitLaterFileTime(t, database)
-	_, err := offline.Import(cfg, database, offline.ImportOptions{})
-	noError(t, err, startError(cfg))
-	if !strings.Contains(log.String(), "etcd's member folder predates") {
-		t.Errorf("no warning in\n%s", &log)
-	}
-	// An import by a released version has no record, until the next start adds the record.
-	noError(t, os.Remove(datadir.Dirs{Data: cfg.DataDir}.Record()), startError(cfg), os.Chmod(database, 0o660), startError(cfg))
-	noError(t, os.WriteFile(database, append(content, 0), 0o600), os.Chtimes(database, time.Unix(1, 0), time.Unix(1, 0)))
-	if err := startError(cfg); !errors.Is(err, ErrForeign) {
-		t.Errorf("start with a replaced database: %v", err)
+	for _, c := range []struct{ record, changed bool }{{true, false}, {true, true}, {false, false}, {false, true}} {
+		cfg.DataDir = t.TempDir()
+		dirs := datadir.At(disk.OS{}, cfg.DataDir, "")
+		database := dirs.Database()
+		noError(t, os.MkdirAll(filepath.Dir(database), 0o700), os.WriteFile(database, content, 0o600))
+		awaitLaterFileTime(t, database)
+		_, err := offline.Import(cfg, database, offline.ImportOptions{})
+		noError(t, err)
+		if !c.record { // as after an import by an early release
+			noError(t, os.Remove(dirs.Record()))
+		}
+		var want error
+		if c.changed {
+			want = ErrForeign
+			noError(t, os.WriteFile(database, append(content, 0), 0o600), os.Chtimes(database, time.Unix(1, 0), time.Unix(1, 0)))
+		}
+		if err := startError(cfg); !errors.Is(err, want) {
+			t.Errorf("%+v: the start returned %v, want %v", c, err, want)
+		}
 	}
 }
 
@@ -314,7 +296,7 @@ func TestInstallWithoutWALDir(t *testing.T) {
 		}
 	}
 	super, err := os.ReadFile(filepath.Join(member.WALDir, "super"))
-	noError(t, err, os.WriteFile(filepath.Join(member.DataDir, "super"), super, 0o600))
+	noError(t, err, os.WriteFile(filepath.Join(member.DataDir, "member", "wal", "super"), super, 0o600))
 	noError(t, startError(member)) // a copy of the same WAL is accepted
 
 	forgot.WALDir = forgot.DataDir

@@ -3,16 +3,24 @@ package server
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
-	"math/rand/v2"
+	"maps"
+	"math"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+	"go.etcd.io/bbolt"
+
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
@@ -35,11 +43,10 @@ func newFolderMember(t *testing.T, separateWAL bool) *folderMember {
 	cfg.Name, cfg.DataDir, cfg.Logger = "n1", t.TempDir(), slog.New(slog.DiscardHandler)
 	cfg.InitialAdvertisePeerURLs = freeURL(t)
 	cfg.Seams.NewPorts = true
-	cfg.WALDir = cfg.DataDir
 	if separateWAL {
 		cfg.WALDir = t.TempDir()
 	}
-	return &folderMember{t, datadir.Dirs{FS: disk.OS{}, Data: cfg.DataDir, WAL: cfg.WALDir}, cfg}
+	return &folderMember{t, datadir.At(disk.OS{}, cfg.DataDir, cfg.WALDir), cfg}
 }
 
 // listening returns the settings with unused ports, so that no start depends on the previous stop.
@@ -49,7 +56,9 @@ func (m *folderMember) listening() Config {
 	return cfg
 }
 
-func (m *folderMember) dirs() offline.DataDirs { return offline.DataDirs{Data: m.Data, Log: m.WAL} }
+func (m *folderMember) dirs() offline.DataDirs {
+	return offline.DataDirs{Data: m.Data, Log: m.cfg.WALDir}
+}
 
 // serves starts the member, expects a value under the key k, and replaces the value.
 func (m *folderMember) serves(want, next string) {
@@ -95,7 +104,7 @@ func (m *folderMember) notice(want string) {
 	}
 }
 
-// follow runs advice that consists of rm, mkdir, mv and holdfast recover --set-aside.
+// follow runs advice that consists of rm, mkdir and mv.
 func (m *folderMember) follow(advice string) {
 	m.Helper()
 	for command := range strings.SplitSeq(advice, " && ") {
@@ -106,35 +115,79 @@ func (m *folderMember) follow(advice string) {
 		case "mkdir":
 			err = os.Mkdir(words[1], 0o700)
 		case "mv":
-			err = os.Rename(words[1], words[2])
+			err = moveAsShell(words[1:len(words)-1], words[len(words)-1])
 		default:
-			_, err = offline.SetDataAside(m.dirs())
+			m.Fatalf("unexpected command %q", command)
 		}
 		noError(m.T, err)
 	}
 }
 
+func moveAsShell(names []string, to string) (err error) {
+	if _, missing := os.Stat(to); missing != nil {
+		return os.Rename(names[0], to)
+	}
+	for _, name := range names {
+		err = errors.Join(err, os.Rename(name, filepath.Join(to, filepath.Base(name))))
+	}
+	return err
+}
+
 func (m *folderMember) hasSetAside(want int) {
 	m.Helper()
-	copies, err := setaside.List(m.Data, m.WAL)
+	copies, err := setaside.List(m.Folder.Files, m.Folder.WAL)
 	if err != nil || len(copies) != want {
 		m.Fatalf("set-aside data: %v, %v; want %d copies", copies, err, want)
 	}
 }
 
-func (m *folderMember) removeFolder() { noError(m.T, os.RemoveAll(m.Folder())) }
+func (m *folderMember) removeFolder() { noError(m.T, os.RemoveAll(m.Folder.Files)) }
 
-// addEtcdFiles copies a folder that etcd has written over the member folder.
+func etcdFolder(name string) string { return filepath.Join("offline", "datadir", "testdata", name) }
+
+// addEtcdFiles copies a folder that etcd has written into the member folder.
 func (m *folderMember) addEtcdFiles(name string) {
-	noError(m.T, os.RemoveAll(filepath.Join(m.Folder(), "snap")), os.RemoveAll(filepath.Join(m.Folder(), "wal")),
-		os.CopyFS(m.Folder(), os.DirFS(filepath.Join("offline", "datadir", "testdata", name))))
+	noError(m.T, os.CopyFS(m.Folder.Files, os.DirFS(etcdFolder(name))))
 }
 
-// openAsRelease opens the WAL without a look at the folder, as a released version does.
-func (m *folderMember) openAsRelease() {
-	log, _, err := wal.Open(wal.Options{FS: m.FS, Dir: m.WAL, Salt: rand.Uint64})
-	noError(m.T, err)
-	noError(m.T, log.Close())
+// keepsEtcdFiles expects a folder of etcd's, complete and unchanged, in the place that the manual names.
+func (m *folderMember) keepsEtcdFiles(name string) {
+	m.Helper()
+	want := contents(m.T, disk.OS{}, etcdFolder(name))
+	if got := contents(m.T, disk.OS{}, filepath.Join(m.Folder.Files, "etcd-1", "member")); !maps.Equal(got, want) {
+		m.Fatalf("etcd's folder has %v, want %v", got, want)
+	}
+}
+
+// hasOnlyFolder expects that the removal of the folder empties the data directory, as etcdutl requires.
+func (m *folderMember) hasOnlyFolder() {
+	m.Helper()
+	if names, err := m.FS.List(m.Data); err != nil || !slices.Equal(names, []string{"member"}) {
+		m.Fatalf("the data directory has %q, %v", names, err)
+	}
+}
+
+// contents returns a hash of each file below a directory, by relative path.
+func contents(t *testing.T, fs disk.FS, dir string) map[string]uint64 {
+	files := map[string]uint64{}
+	names, _ := fs.List(dir) // a missing directory has no files
+	for _, name := range names {
+		if _, notDir := fs.List(path.Join(dir, name)); notDir != nil {
+			files[name] = xxhash.Sum64(readFile(t, fs, path.Join(dir, name)))
+		}
+		for inner, hash := range contents(t, fs, path.Join(dir, name)) {
+			files[path.Join(name, inner)] = hash
+		}
+	}
+	return files
+}
+
+func readFile(t *testing.T, fs disk.FS, name string) []byte {
+	file, err := fs.Open(name)
+	noError(t, err)
+	content, err := io.ReadAll(io.NewSectionReader(file, 0, math.MaxInt64))
+	noError(t, err, file.Close())
+	return content
 }
 
 func (m *folderMember) backup() string {
@@ -144,155 +197,96 @@ func (m *folderMember) backup() string {
 	return file
 }
 
-// lacksEtcdWALDir is the test by which an init container detects a lost disk.
-func (m *folderMember) lacksEtcdWALDir() bool {
-	info, err := os.Stat(filepath.Join(m.Folder(), "wal"))
-	return err != nil || !info.IsDir()
-}
-
-// withWALInFolder returns a new member with --wal-dir=DIR/member/wal.
-func (m *folderMember) withWALInFolder() *folderMember {
-	m = newFolderMember(m.T, false)
-	m.WAL = filepath.Join(m.Folder(), "wal")
-	m.cfg.WALDir = m.WAL
-	return m
-}
-
 // Each story begins with a stopped member whose key k is "old".
 var folderStories = map[string]func(m *folderMember){
-	"reset, --wal-dir": func(m *folderMember) {
-		m.notice("")
+	"removed folder": func(m *folderMember) {
+		m.hasOnlyFolder()
 		m.removeFolder()
-		if c, err := offline.CheckData(m.dirs()); err != nil || c.Keys != 1 || !strings.Contains(c.FolderNotice, "resets") {
-			m.Fatalf("check: %+v, %v", c, err)
-		}
 		m.serves("", "new")
-		m.serves("new", "new")
-		old, err := offline.FindData(filepath.Join(m.Data, "before-recovery", "1"), m.WAL)
-		noError(m.T, err)
-		if c, err := offline.CheckData(old); err != nil || c.Keys != 1 || c.FolderNotice != "" {
-			m.Fatalf("check of the old data: %+v, %v", c, err)
-		}
 	},
 	"emptied folder": func(m *folderMember) {
-		names, _ := filepath.Glob(filepath.Join(m.Folder(), "[^.]*"))
+		names, _ := filepath.Glob(filepath.Join(m.Folder.Files, "[^.]*"))
 		for _, name := range names {
 			noError(m.T, os.RemoveAll(name))
 		}
 		m.serves("", "new")
 	},
-	"scripts find member/wal, --wal-dir": func(m *folderMember) {
-		file := m.backup()
-		for name, command := range map[string]func(){
-			"start":   func() { m.serves("old", "old") }, // as after release 0.9, or a script that removes only member/wal
-			"restore": func() { _, err := offline.Restore(m.cfg, file, offline.ImportOptions{}); noError(m.T, err) },
-			"import": func() {
-				m.removeFolder()
-				_, err := offline.Import(m.cfg, file, offline.ImportOptions{})
-				noError(m.T, err)
-			},
-		} {
-			noError(m.T, os.Remove(filepath.Join(m.Folder(), "wal"))) // fails unless the directory is empty
-			command()
-			if m.lacksEtcdWALDir() {
-				m.Fatalf("no member/wal after the %s", name)
-			}
-		}
-	},
-	"WAL in the folder, etcd's database beside the data": func(m *folderMember) {
-		m = m.withWALInFolder()
-		m.serves("", "old")
-		noError(m.T, os.CopyFS(m.Folder(), os.DirFS(filepath.Join("offline", "datadir", "testdata", "stopped"))))
-		m.follow(m.refuses(ErrForeign)[0])
-		m.serves("old", "new")
-	},
-	"WAL in the folder, migration": func(m *folderMember) {
-		m = m.withWALInFolder()
-		m.addEtcdFiles("stopped")
-		_, afterImport, _ := strings.Cut(m.refuses(ErrForeign)[0], " && ")
-		_, err := offline.Import(m.cfg, m.Database(), offline.ImportOptions{Unchecked: true})
-		noError(m.T, err)
-		m.follow(afterImport)
-		m.serves("later", "new")
-	},
-	"WAL in the folder, reset after a rollback": func(m *folderMember) {
-		m = m.withWALInFolder()
-		m.serves("", "old")
-		m.openAsRelease()
-		noError(m.T, os.Remove(m.Marker()))
-		m.follow(m.refuses(ErrMemberFolder)[1])
-		m.serves("", "new")
-		old, err := offline.FindData(filepath.Join(m.Data, "before-recovery", "1"), m.WAL)
-		noError(m.T, err)
-		if c, err := offline.CheckData(old); err != nil || c.Keys != 1 {
-			m.Fatalf("check of the old data: %+v, %v", c, err)
-		}
-	},
-	"released directory": func(m *folderMember) {
-		m.removeFolder()
-		noError(m.T, os.Remove(m.Record()))
-		m.serves("old", "new")
-		m.removeFolder()
-		m.serves("", "new")
-	},
-	"rollback, --wal-dir": func(m *folderMember) {
-		m.openAsRelease()
-		m.serves("old", "new")
-		m.removeFolder()
-		m.openAsRelease()
-		m.follow(m.refuses(ErrMemberFolder)[0])
-		m.serves("new", "new")
-		m.hasSetAside(0)
-		m.openAsRelease()
-		m.removeFolder()
-		m.follow(m.refuses(ErrMemberFolder)[1])
-		m.serves("", "new")
-	},
-	"reset after failed starts": func(m *folderMember) {
-		_, err := offline.Restore(m.cfg, m.backup(), offline.ImportOptions{})
-		noError(m.T, err, os.RemoveAll(filepath.Join(m.Data, replica.SnapshotDir)))
-		for range 2 {
-			if startError(m.listening()) == nil {
-				m.Fatal("the member started without its snapshot")
-			}
-		}
-		m.removeFolder()
-		m.serves("", "new")
-	},
-	"damaged marks": func(m *folderMember) {
-		for _, name := range []string{m.Marker(), m.Record()} {
-			for _, content := range []string{"", "{}"} {
-				noError(m.T, os.WriteFile(name, []byte(content), 0o600), startError(m.listening()))
-			}
-		}
-		m.serves("old", "new")
-	},
-	"copy of the folder alone": func(m *folderMember) {
-		other := newFolderMember(m.T, false)
-		noError(m.T, os.CopyFS(other.Folder(), os.DirFS(m.Folder())))
-		other.follow(other.refuses(ErrMemberFolder)[0])
-		other.serves("", "new")
-	},
-	"older copy of the folder": func(m *folderMember) {
+	"a copy of the folder is a backup": func(m *folderMember) {
 		saved := filepath.Join(m.TempDir(), "member")
-		noError(m.T, os.CopyFS(saved, os.DirFS(m.Folder())))
+		noError(m.T, os.CopyFS(saved, os.DirFS(m.Folder.Files)))
+		m.serves("old", "new")
+		for range 2 {
+			m.removeFolder()
+			noError(m.T, os.CopyFS(m.Folder.Files, os.DirFS(saved)))
+			m.serves("old", "new")
+		}
+	},
+	"restore job after a recovery": func(m *folderMember) {
+		_, err := offline.Recover(m.dirs(), offline.RecoverOptions{})
+		noError(m.T, err)
+		for range 2 {
+			m.hasOnlyFolder()
+			m.removeFolder()
+			m.addEtcdFiles("restored")
+			m.notice("imports")
+			m.serves("v", "new")
+			m.serves("new", "new")
+			m.keepsEtcdFiles("restored")
+			m.hasSetAside(0)
+		}
+	},
+	"restored folder replaces the WAL too, --wal-dir": func(m *folderMember) {
+		m.removeFolder()
+		m.addEtcdFiles("restored")
+		m.serves("v", "new")
+		m.serves("new", "new")
+		m.hasSetAside(1)
+	},
+	"folder of an import elsewhere": func(m *folderMember) {
+		other := newFolderMember(m.T, false)
+		other.cfg.InitialAdvertisePeerURLs = m.cfg.InitialAdvertisePeerURLs
+		_, err := offline.Import(other.cfg, m.backup(), offline.ImportOptions{})
+		noError(m.T, err)
+		other.hasOnlyFolder()
 		m.serves("old", "new")
 		m.removeFolder()
-		noError(m.T, os.Rename(saved, m.Folder()))
-		m.follow(m.refuses(ErrMemberFolder)[0])
+		noError(m.T, os.Rename(other.Folder.Files, m.Folder.Files))
+		m.serves("old", "new")
+	},
+	"scripts find member/wal, --wal-dir": func(m *folderMember) {
+		wal := filepath.Join(m.Folder.Files, "wal")
+		noError(m.T, os.Remove(wal)) // fails unless the directory is empty
+		m.serves("old", "new")
+		noError(m.T, os.Remove(wal))
+	},
+	"a failed first start leaves no folder": func(m *folderMember) {
+		m.removeFolder()
+		cfg := m.listening()
+		cfg.InitialCluster = "other=" + freeURL(m)
+		if startError(cfg) == nil {
+			m.Fatal("the member has started")
+		}
+		noError(m.T, os.Remove(m.Data)) // fails unless the directory is empty
+	},
+	"deleted marker": func(m *folderMember) {
+		noError(m.T, os.RemoveAll(m.Marker()))
+		m.serves("old", "new")
+		noError(m.T, os.Remove(filepath.Join(m.Marker(), "README")))
+	},
+	"the folder as the data directory": func(m *folderMember) {
+		m.cfg.DataDir = m.Folder.Files
+		m.serves("old", "new")
+		m.cfg.DataDir = m.Data
 		m.serves("new", "new")
 	},
-	"folder moved back after a reset": func(m *folderMember) {
-		saved := filepath.Join(m.Data, "saved")
-		noError(m.T, os.Rename(m.Folder(), saved))
-		m.serves("", "new")
-		m.removeFolder()
-		noError(m.T, os.Rename(saved, m.Folder()))
-		m.notice(filepath.Join("before-recovery", "1"))
-		m.refuses(ErrMemberFolder)
+	"empty database of a refused etcd": func(m *folderMember) {
+		database, err := bbolt.Open(m.Database(), 0o600, nil)
+		noError(m.T, err, database.Close())
+		m.notice("")
+		m.serves("old", "new")
 	},
-	"etcd started by mistake": func(m *folderMember) {
-		m.addEtcdFiles("stopped")
+	"etcd's files copied over the data": func(m *folderMember) {
+		m.addEtcdFiles("restored")
 		text := fmt.Sprint(startError(m.listening()))
 		if first, _, _ := strings.Cut(text, "`"); !strings.HasSuffix(first, "to keep Holdfast's data, run ") || !strings.Contains(text, "revisions jump") {
 			m.Fatal(text)
@@ -301,103 +295,61 @@ var folderStories = map[string]func(m *folderMember){
 		m.serves("old", "new")
 	},
 	"committed write only in etcd's WAL": func(m *folderMember) {
+		m.removeFolder()
 		m.addEtcdFiles("stopped")
-		older, err := os.ReadFile(filepath.Join("offline", "datadir", "testdata", "restored", "snap", "db"))
+		older, err := os.ReadFile(filepath.Join(etcdFolder("restored"), "snap", "db"))
 		noError(m.T, err, os.WriteFile(m.Database(), older, 0o600))
-		if command := m.refuses(ErrForeign)[1]; !strings.Contains(command, "--allow-missing-writes") {
-			m.Errorf("%s would be refused, after moving etcd's folder", command)
+		if command := m.refuses(ErrForeign)[0]; !strings.Contains(command, "--allow-missing-writes") {
+			m.Errorf("%s would be refused", command)
 		}
 	},
-	"commands override a removal, --wal-dir": func(m *folderMember) {
-		file := m.backup()
-		for _, command := range []func() error{
-			func() error { _, err := offline.Recover(m.dirs(), offline.RecoverOptions{}); return err },
-			func() error { _, err := offline.Restore(m.cfg, file, offline.ImportOptions{}); return err },
-			func() error { _, err := offline.Import(m.cfg, file, offline.ImportOptions{}); return err },
-		} {
-			m.removeFolder()
-			_, err := offline.PlanRecovery(m.dirs())
-			noError(m.T, err)
-			m.notice("resets")
-			noError(m.T, command())
-			m.serves("old", "new")
-		}
-	},
-	"restored folder moved in, --wal-dir": func(m *folderMember) {
-		for round := 1; round <= 2; round++ {
-			m.removeFolder()
-			m.addEtcdFiles("restored")
-			m.notice("imports")
-			m.serves("v", "new")
-			m.serves("new", "new")
-			m.hasSetAside(round)
-		}
-		_, err := offline.Restore(m.cfg, m.backup(), offline.ImportOptions{}) // the imported files are no obstacle
-		noError(m.T, err, startError(m.listening()), os.RemoveAll(filepath.Join(m.Folder(), "snap")))
-		m.serves("new", "new")
-	},
-	"import is never repeated": func(m *folderMember) {
+	"import into etcd's directory": func(m *folderMember) {
 		m.removeFolder()
-		m.addEtcdFiles("restored")
-		m.serves("v", "new")
-		other := newFolderMember(m.T, false)
-		noError(m.T, os.CopyFS(other.Folder(), os.DirFS(m.Folder())))
-		other.refuses(ErrMemberFolder)
-		noError(m.T, os.Remove(m.Marker()))
-		m.follow(m.refuses(ErrForeign)[0])
-		m.serves("new", "new")
-		m.removeFolder()
-		m.addEtcdFiles("restored")
-		m.serves("v", "new")
-		_, err := offline.SetDataAside(m.dirs())
-		noError(m.T, err)
-		m.serves("", "new")
-	},
-	"etcd runs after the import": func(m *folderMember) {
-		m.removeFolder()
-		m.addEtcdFiles("restored")
-		m.serves("v", "new")
 		m.addEtcdFiles("stopped")
-		m.follow(m.refuses(ErrForeign)[0])
-		m.serves("new", "new")
-	},
-	"folder on its own volume": func(m *folderMember) {
-		volume := filepath.Join(m.TempDir(), "volume")
+		m.refuses(ErrForeign)
+		_, err := offline.Import(m.cfg, m.Database(), offline.ImportOptions{Unchecked: true})
+		noError(m.T, err)
+		if got := contents(m.T, m.FS, m.Folder.Files); !maps.Equal(got, contents(m.T, m.FS, etcdFolder("stopped"))) {
+			m.Fatalf("the refusal or the import has changed etcd's folder: %v", got)
+		}
+		noError(m.T, os.Chmod(m.Database(), 0o660), os.Chtimes(m.Database(), time.Now(), time.Now()))
 		log := new(syncBuffer)
 		m.cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
-		noError(m.T, os.Rename(m.Folder(), volume), os.Symlink(volume, m.Folder()))
-		m.serves("old", "new")
-		if !strings.Contains(log.String(), "mount point or symbolic link") {
-			m.Error("the existing member logged no warning")
-		}
-		fresh := newFolderMember(m.T, false)
-		noError(m.T, os.Symlink(m.TempDir(), fresh.Folder()))
-		fresh.refuses(ErrMemberFolder)
-		if _, err := offline.Import(fresh.cfg, m.backup(), offline.ImportOptions{}); !errors.Is(err, ErrMemberFolder) {
-			m.Errorf("import: %v", err)
-		}
-		fresh.cfg.DataDir, fresh.cfg.WALDir = filepath.Join(fresh.Folder(), "holdfast"), ""
-		fresh.serves("", "new")
-	},
-	"import in place, then changed file times": func(m *folderMember) {
-		m = newFolderMember(m.T, false)
-		m.addEtcdFiles("stopped")
-		_, err := offline.Import(m.cfg, m.Database(), offline.ImportOptions{Unchecked: true})
-		noError(m.T, err, os.Chmod(m.Database(), 0o660), os.Chmod(m.Folder(), 0o770), os.Chtimes(m.Database(), time.Now(), time.Now()))
 		m.serves("later", "new")
 		m.serves("new", "new")
-		copied := newFolderMember(m.T, false)
-		noError(m.T, os.CopyFS(copied.Data, os.DirFS(m.Data)), startError(copied.listening()))
-		m.addEtcdFiles("restored")
-		noError(m.T, os.Chtimes(filepath.Join(m.WAL, datadir.LockFile), time.Time{}, time.Now().Add(time.Hour)))
-		m.refuses(ErrForeign)
+		m.keepsEtcdFiles("stopped")
+		m.hasOnlyFolder()
+		if !strings.Contains(log.String(), "etcd-1/member") {
+			m.Errorf("the log doesn't name etcd's folder:\n%s", log)
+		}
+	},
+	"import into etcd's directory, with the WAL in the folder": func(m *folderMember) {
+		m.removeFolder()
+		m.addEtcdFiles("stopped")
+		m.cfg.WALDir = m.Folder.WAL
+		_, err := offline.Import(m.cfg, m.Database(), offline.ImportOptions{Unchecked: true})
+		noError(m.T, err)
+		m.serves("later", "new")
+		m.keepsEtcdFiles("stopped")
+	},
+	"folder on its own volume": func(m *folderMember) {
+		m.removeFolder()
+		volume := m.TempDir()
+		noError(m.T, os.Symlink(volume, m.Folder.Files))
+		m.serves("", "new")
+		noError(m.T, os.Rename(volume, volume+".unmounted"))
+		if startError(m.listening()) == nil {
+			m.Fatal("the member started without its volume")
+		}
+		noError(m.T, os.Rename(volume+".unmounted", volume))
+		m.serves("new", "new")
 	},
 	"superblock copied after the WAL": func(m *folderMember) {
 		saved := m.TempDir()
 		c := &cluster{t: m.T, configs: []Config{m.listening()}, members: make([]*Server, 1)}
 		c.start(0)
 		c.ready(0)
-		segments, err := filepath.Glob(filepath.Join(m.Data, "*.wal"))
+		segments, err := filepath.Glob(filepath.Join(m.Folder.WAL, "*.wal"))
 		for _, name := range segments {
 			content, err := os.ReadFile(name)
 			if !os.IsNotExist(err) { // the start recycles a segment
@@ -407,26 +359,13 @@ var folderStories = map[string]func(m *folderMember){
 		noError(m.T, err)
 		c.put("later")
 		c.stop()
-		noError(m.T, os.Rename(filepath.Join(m.Data, "super"), filepath.Join(saved, "super")), os.RemoveAll(m.Data), os.Rename(saved, m.Data))
+		noError(m.T, os.Rename(filepath.Join(m.Folder.WAL, "super"), filepath.Join(saved, "super")), os.RemoveAll(m.Folder.WAL), os.Rename(saved, m.Folder.WAL))
 		if err := startError(m.listening()); !strings.Contains(fmt.Sprint(err), "copied while the member ran") {
 			m.Fatal(err)
 		}
 		_, err = offline.Recover(m.dirs(), offline.RecoverOptions{AcceptLoss: true})
 		noError(m.T, err)
 		m.serves("old", "new")
-	},
-	"etcd's files beside the data": func(m *folderMember) {
-		m.addEtcdFiles("restored")
-		m.follow(m.refuses(ErrForeign)[0])
-		m.serves("old", "new")
-		m.removeFolder()
-		m.addEtcdFiles("stopped")
-		m.refuses(ErrForeign)
-		m.removeFolder()
-		noError(m.T, os.Remove(m.Record())) // now a released directory
-		m.addEtcdFiles("restored")
-		m.refuses(ErrForeign)
-		m.hasSetAside(0)
 	},
 }
 
@@ -447,7 +386,7 @@ func TestMemberFolderRemovedWhileRunning(t *testing.T) {
 	noError(t, os.RemoveAll(filepath.Join(c.configs[0].DataDir, "member")))
 	poll.Until(t, "the member to notice the removal", func() bool { return strings.Contains(c.members[0].Status().DataDirRemoved, "member") })
 	if _, err := c.client().Put(within(t, time.Second), "k", "v"); err == nil {
-		t.Error("the member acknowledged a write that its next start sets aside")
+		t.Error("the member acknowledged a write that its next start lacks")
 	}
 	// The WAL may have been preparing its next segment, which the member refuses after the removal.
 	if err := c.members[0].Stop(); err != nil && !strings.Contains(err.Error(), "was removed") {
@@ -456,110 +395,41 @@ func TestMemberFolderRemovedWhileRunning(t *testing.T) {
 	c.members = nil
 }
 
-// After a kill or a power cut at any disk operation of a start, the next start has the same result
-// as an uninterrupted one: the old data exists exactly once, and nothing is imported twice.
-func TestMemberFolderCrashAtEveryOperation(t *testing.T) {
-	for _, c := range []folderCrash{
-		{name: "migration", old: true, released: true},
-		{name: "restart", old: true},
-		{name: "reset", old: true, removed: true, separateWAL: true},
-		{name: "import", restored: true},
-		{name: "reset and import", old: true, removed: true, restored: true, separateWAL: true},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			m, before := newFolderMember(t, c.separateWAL), disk.NewMem()
-			m.FS = before
-			c.prepare(m)
-			for k, done := 1, false; !done; k++ {
-				killed := before.Clone()
-				killed.SetInjector(disk.StopAt(k))
-				done = m.openOn(killed) == nil
-				cut := killed.Crash(rand.New(rand.NewPCG(1, uint64(k))), disk.CrashOptions{})
-				killed.Kill()
-				for _, fs := range []*disk.Mem{killed, cut} {
-					if err := c.verify(m, fs); err != nil {
-						t.Fatalf("operation %d: %v", k, err)
-					}
-				}
-			}
-		})
-	}
-}
-
 // openOn performs the disk operations of a start, without sockets and with small segments.
 func (m *folderMember) openOn(fs disk.FS) error {
+	if err := m.settle(fs); err != nil {
+		return err
+	}
+	return m.openAt(fs, m.Folder)
+}
+
+// settle performs the disk operations that precede the opening of the WAL.
+func (m *folderMember) settle(fs disk.FS) error {
 	set, err := settings.CheckNew(m.cfg)
 	noError(m.T, err)
 	s := offline.Startup{FS: fs, Settings: set, Log: m.cfg.Logger}
-	if err := errors.Join(fs.MkdirAll(m.Data), fs.MkdirAll(m.WAL), s.CheckDataDir()); err != nil {
+	if err := errors.Join(fs.MkdirAll(m.Data), s.CheckDataDir()); err != nil {
 		return err
 	}
-	if err := s.SettleMemberFolder(); err != nil {
+	_, err = s.SettleMemberFolder()
+	return err
+}
+
+func (m *folderMember) openAt(fs disk.FS, place datadir.Place) error {
+	set, err := settings.CheckNew(m.cfg)
+	noError(m.T, err)
+	if _, err := recovery.Prepare(fs, place.Files, place.WAL); err != nil {
 		return err
 	}
 	c := replica.DefaultConfig()
-	c.FS, c.Dir, c.LogDir, c.Rand, c.SegmentBytes = fs, m.Data, m.WAL, machine.NewRand(), wal.SegmentBytesMin
+	c.FS, c.Dir, c.LogDir, c.Rand, c.SegmentBytes = fs, place.Files, place.WAL, machine.NewRand(), wal.SegmentBytesMin
 	c.Member, c.Cluster, c.Initial = raft.NodeID(set.Member), set.Cluster, set.Initial
-	if id, err := wal.Identify(fs, m.WAL); err == nil {
+	if id, err := wal.Identify(fs, place.WAL); err == nil {
 		c.Member, c.Cluster = raft.NodeID(id.Member), id.Cluster
 	}
 	r, err := replica.Open(c)
 	if err != nil {
 		return err
 	}
-	s.MarkAfterStart(true)
 	return r.Close()
-}
-
-type folderCrash struct {
-	name                                          string
-	old, released, removed, restored, separateWAL bool
-}
-
-func (c *folderCrash) prepare(m *folderMember) {
-	if c.old {
-		database := filepath.Join("offline", "datadir", "testdata", "stopped", "snap", "db") // revision 3; "restored" has 2
-		_, err := offline.Import(onDisk(m.cfg, m.FS), database, offline.ImportOptions{Unchecked: true})
-		noError(m.T, err, m.openOn(m.FS))
-	}
-	if c.released || c.removed {
-		noError(m.T, m.FS.Remove(m.Marker()), m.FS.SyncDir(m.Folder()))
-	}
-	if c.released {
-		noError(m.T, m.FS.Remove(m.Record()), m.FS.SyncDir(m.Data))
-	}
-	if c.restored {
-		m.addEtcdFiles("restored")
-	}
-}
-
-func (c *folderCrash) verify(m *folderMember, fs disk.FS) error {
-	if err := m.openOn(fs); err != nil {
-		return err
-	}
-	want := map[string]int64{"": 1} // revisions, by directory
-	switch {
-	case c.restored:
-		want[""] = 2
-	case !c.removed:
-		want[""] = 3
-	}
-	if c.removed {
-		want["before-recovery/1"] = 3
-	}
-	for _, name := range []string{"", "before-recovery/1", "before-recovery/2"} {
-		var revision int64
-		if found, err := replica.Salvage(fs, filepath.Join(m.Data, name), filepath.Join(m.WAL, name)); err == nil {
-			revision = found.Revision
-		}
-		if revision != want[name] {
-			return fmt.Errorf("%q has revision %d, want %d", name, revision, want[name])
-		}
-	}
-	d := datadir.Dirs{FS: fs, Data: m.Data, WAL: m.WAL}
-	if state, err := d.Examine(); err != nil || state != datadir.Plain || d.Outdated() {
-		return fmt.Errorf("state %d after the start: %v", state, err)
-	}
-	return nil
 }

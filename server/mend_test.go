@@ -25,7 +25,7 @@ func TestDamagedMemberTakesSnapshot(t *testing.T) {
 		c.put(fmt.Sprint(i))
 	}
 	c.halt(2)
-	overwrite(t, filepath.Join(c.configs[2].DataDir, "0000000000000001.wal"), 20*4096, make([]byte, 3*4096))
+	overwrite(t, filepath.Join(c.configs[2].DataDir, "member/wal/0000000000000001.wal"), 20*4096, make([]byte, 3*4096))
 	large := strings.Repeat("x", 1<<20)
 	cli := c.client(0, 1)
 	for i := range 40 { // two snapshots, and a segment of 16 MiB less
@@ -33,7 +33,7 @@ func TestDamagedMemberTakesSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.await("compaction of the log", func() bool { return len(glob(t, c.configs[0].DataDir, "0000000000000001.wal")) == 0 })
+	c.await("compaction of the log", func() bool { return len(glob(t, c.configs[0].DataDir, "member/wal/0000000000000001.wal")) == 0 })
 	c.halt(1)
 	c.start(2)
 	c.ready(2)
@@ -67,7 +67,7 @@ func TestDamagedMembersMendEachOther(t *testing.T) {
 		c.halt(i)
 	}
 	for i, cfg := range c.configs {
-		overwrite(t, filepath.Join(cfg.DataDir, "0000000000000001.wal"), int64(15+15*i)*4096, make([]byte, 3*4096))
+		overwrite(t, filepath.Join(cfg.DataDir, "member/wal/0000000000000001.wal"), int64(15+15*i)*4096, make([]byte, 3*4096))
 	}
 	var all sync.WaitGroup
 	for i := range c.members {

@@ -85,7 +85,7 @@ func (c *cluster) awaitRestartRecorded(i int) {
 	restarted := func(p wal.PeerMark) bool { return uint64(p.ID) == c.members[i].MemberID() && p.Boot == 2 }
 	for j, cfg := range c.configs {
 		if j != i {
-			c.await("record of the restart", func() bool { return slices.ContainsFunc(wal.Remembered(nil, cfg.DataDir), restarted) })
+			c.await("record of the restart", func() bool { return slices.ContainsFunc(wal.Remembered(nil, cfg.DataDir+"/member/wal"), restarted) })
 		}
 	}
 }

@@ -16,7 +16,7 @@ func TestLostSnapshotIsToldOnce(t *testing.T) {
 	var log syncBuffer
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	const file = "0000000000000009-0000000000000001.snap"
-	note := filepath.Join(c.configs[0].DataDir, "snap", "newest.json")
+	note := filepath.Join(c.configs[0].DataDir, "member", "snap", "newest.json")
 	c.halt(0)
 	if err := os.WriteFile(note, []byte(`"`+file+`"`), 0o600); err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -27,7 +28,7 @@ func (s *Server) prepare() (err error) {
 	if s.fs, err = s.disk(); err != nil {
 		return err
 	}
-	for _, dir := range []string{s.settings.DataDir, s.settings.WALDir} {
+	for _, dir := range []string{s.settings.DataDir, cmp.Or(s.settings.WALFlag, s.settings.DataDir)} {
 		if err := s.fs.MkdirAll(dir); err != nil {
 			return fmt.Errorf("data directory: %w", err)
 		}
@@ -46,10 +47,15 @@ func (s *Server) openMember(addresses *front.Addresses) (err error) {
 	if s.member, err = driver.New(s.settings, s.log, s.metrics, s.tracer, s.stopRemoved); err != nil {
 		return err
 	}
-	if err := s.startup().SettleMemberFolder(); err != nil {
+	undo, err := s.startup().SettleMemberFolder()
+	if err != nil {
 		return err
 	}
-	defer func() { s.startup().MarkAfterStart(err == nil) }()
+	defer func() {
+		if err != nil {
+			undo()
+		}
+	}()
 	finder := identity.Finder{Settings: s.settings, Peers: s.peerClient(), Log: s.log, Say: addresses.Say, Listen: s.listenPeers}
 	set, err := finder.Prepare(s.fs)
 	if err != nil {

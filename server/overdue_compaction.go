@@ -18,7 +18,7 @@ func (s *Server) warnOverdueCompaction() {
 	if keep.Period <= 0 && keep.Revisions <= 0 {
 		return
 	}
-	name := filepath.Join(s.settings.DataDir, compactionMarkFile)
+	name := filepath.Join(s.settings.MemberDir, compactionMarkFile)
 	status := s.member.Status()
 	now := time.Now()
 	var mark upkeep.CompactionMark

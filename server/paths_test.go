@@ -100,7 +100,7 @@ func TestRepairWithoutDialing(t *testing.T) {
 		c.put(fmt.Sprint(i))
 	}
 	c.halt(2)
-	overwrite(t, filepath.Join(c.configs[2].DataDir, "0000000000000001.wal"), 20*4096, make([]byte, 3*4096))
+	overwrite(t, filepath.Join(c.configs[2].DataDir, "member/wal/0000000000000001.wal"), 20*4096, make([]byte, 3*4096))
 	c.configs[2].Seams.DialPeer = func(context.Context, string, string) (net.Conn, error) { return nil, errBlocked }
 	c.start(2)
 	c.ready(2)
@@ -177,7 +177,7 @@ func TestVouchAfterAllMoved(t *testing.T) {
 		c.put("updated")
 	}
 	for i, url := range urls {
-		record := filepath.Join(c.configs[i].DataDir, "home.json")
+		record := filepath.Join(c.configs[i].DataDir, "member", "home.json")
 		running, err := os.ReadFile(record)
 		noError(t, err)
 		c.halt(i)
@@ -212,7 +212,7 @@ func TestVouchAtUpdatedURL(t *testing.T) {
 	c.put("before")
 	c.halt(1)
 	c.put("without one member", 0, 2)
-	url, record := freeURL(t), filepath.Join(c.configs[2].DataDir, "home.json")
+	url, record := freeURL(t), filepath.Join(c.configs[2].DataDir, "member", "home.json")
 	c.update(2, url, 2)
 	running, err := os.ReadFile(record)
 	noError(t, err)

@@ -17,9 +17,9 @@ func TestMemberRejoins(t *testing.T) {
 	t.Parallel()
 	for name, harm := range map[string]func(t *testing.T, dir, old string){
 		"emptied":    func(t *testing.T, dir, _ string) { remove(t, dir, "*") },
-		"super lost": func(t *testing.T, dir, _ string) { remove(t, dir, "super") },
+		"super lost": func(t *testing.T, dir, _ string) { remove(t, dir, "wal/super") },
 		"damaged": func(t *testing.T, dir, _ string) {
-			overwrite(t, filepath.Join(dir, "0000000000000001.wal"), 4096, make([]byte, 64<<10))
+			overwrite(t, filepath.Join(dir, "wal", "0000000000000001.wal"), 4096, make([]byte, 64<<10))
 		},
 		"older copy": func(t *testing.T, dir, old string) {
 			remove(t, dir, "*")
@@ -32,7 +32,7 @@ func TestMemberRejoins(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3)
 			c.put("before")
-			dir, old := c.configs[2].DataDir, t.TempDir()
+			dir, old := filepath.Join(c.configs[2].DataDir, "member"), t.TempDir()
 			c.halt(2)
 			if err := os.CopyFS(old, os.DirFS(dir)); err != nil {
 				t.Fatal(err)
@@ -47,7 +47,7 @@ func TestMemberRejoins(t *testing.T) {
 			c.await("the member votes", func() bool { return c.members[2].Status().Raft.Votes() })
 			c.halt(0)
 			c.put("with it", 1, 2)
-			if _, err := os.Stat(filepath.Join(dir, "set-aside", "1", "0000000000000001.wal")); err != nil && c.members[2].started.Rejoined && name != "emptied" {
+			if _, err := os.Stat(filepath.Join(dir, "wal", "set-aside", "1", "0000000000000001.wal")); err != nil && c.members[2].started.Rejoined && name != "emptied" {
 				t.Errorf("the old data is gone: %v", err)
 			}
 			c.start(0)
@@ -61,7 +61,7 @@ func TestMemberRejoinsWithoutInitialCluster(t *testing.T) {
 	c := newCluster(t, 3)
 	c.put("before")
 	c.halt(2)
-	overwrite(t, filepath.Join(c.configs[2].DataDir, "0000000000000001.wal"), 4096, make([]byte, 64<<10))
+	overwrite(t, filepath.Join(c.configs[2].DataDir, "member/wal/0000000000000001.wal"), 4096, make([]byte, 64<<10))
 	c.configs[2].InitialCluster = c.configs[2].Name + "=" + c.configs[2].InitialAdvertisePeerURLs
 	c.startAgain(2)
 	c.await("three voters", func() bool { return c.voters(0) == 3 })
@@ -87,7 +87,7 @@ func TestRejoinNever(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.halt(2)
-	remove(t, c.configs[2].DataDir, "super")
+	remove(t, c.configs[2].DataDir, "member/wal/super")
 	c.configs[2].Rejoin = "never"
 	if _, err := Start(c.configs[2]); err == nil || !strings.Contains(err.Error(), "holdfast member remove") {
 		t.Errorf("it started, or ended with: %v", err)

@@ -32,7 +32,7 @@ func (s *Server) forgetWrongState() {
 	case <-s.stopping:
 		return
 	}
-	if err := recovery.ResetDivergenceCount(s.fs, s.settings.DataDir); err != nil {
+	if err := recovery.ResetDivergenceCount(s.fs, s.settings.MemberDir); err != nil {
 		s.log.Warn("cannot clear this member's record of state divergence", "data-dir", s.settings.DataDir, "reason", err.Error())
 	}
 }

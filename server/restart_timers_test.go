@@ -66,7 +66,7 @@ func (c *cluster) wantToken(i int, text string, want error) {
 
 func (c *cluster) tokenRecord(i int) (r token.Record) {
 	c.t.Helper()
-	if _, err := recovery.LoadNote(disk.OS{}, filepath.Join(c.configs[i].DataDir, "tokens.json"), &r); err != nil {
+	if _, err := recovery.LoadNote(disk.OS{}, filepath.Join(c.configs[i].DataDir, "member", "tokens.json"), &r); err != nil {
 		c.t.Fatal(err)
 	}
 	return r
@@ -133,7 +133,7 @@ func TestTokenFileOfEarlierDay(t *testing.T) {
 	t.Parallel()
 	c := newTokenCluster(t, func(cfg *Config) { cfg.AuthTokenTTL = 3600 })
 	ok := succeeds(t)
-	name := filepath.Join(c.configs[0].DataDir, "tokens.json")
+	name := filepath.Join(c.configs[0].DataDir, "member", "tokens.json")
 	text := c.rootToken()
 	ok(nil, c.members[0].Stop())
 	var note map[string]json.RawMessage
@@ -155,7 +155,7 @@ func TestRestartsThatPreventCompactionAreLogged(t *testing.T) {
 	ok := succeeds(t)
 	ok(c.client().Put(within(t, poll.Limit), "k", "v"))
 	c.restart(t)
-	name := filepath.Join(c.configs[0].DataDir, compactionMarkFile)
+	name := filepath.Join(c.configs[0].DataDir, "member", compactionMarkFile)
 	warnings := func() int { return strings.Count(log.String(), "auto compaction is overdue") }
 	for day, want := range []int{0, 0, 0, 1, 2, 2} {
 		ok(nil, c.members[0].Stop())

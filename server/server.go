@@ -34,7 +34,7 @@ var (
 	ErrForeign = identity.ErrForeign
 	// ErrImportIncomplete refuses a start while an import or a restore has not finished.
 	ErrImportIncomplete = offline.ErrImportIncomplete
-	// ErrMemberFolder refuses a start if the folder "member" does not belong to the data beside it.
+	// ErrMemberFolder refuses a start if the folder "member" does not belong to the other files in the data directory.
 	ErrMemberFolder = offline.ErrMemberFolder
 	// ErrInconsistent ends a member whose data differs from that of the others.
 	ErrInconsistent = upkeep.ErrInconsistent

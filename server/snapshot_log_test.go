@@ -25,7 +25,7 @@ func TestSnapshotIsLoggedWithItsReason(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) {
 		cfg.Logger = NewLogger(&log, slog.LevelInfo)
 		cfg.Seams.SnapshotLogBytes = interval
-		dir = filepath.Join(cfg.DataDir, replica.SnapshotDir)
+		dir = filepath.Join(cfg.DataDir, "member", replica.SnapshotDir)
 	})
 	succeeds(t)(c.client(0).Put(within(t, poll.Limit), "k", strings.Repeat("v", 2*interval)))
 	awaitLog(t, &log, "saved snapshot")

@@ -135,7 +135,7 @@ func TestMemberWithBadMemoryStaysOut(t *testing.T) {
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("it ended with %v", err)
 	}
-	remove(t, third.DataDir, "wrong-state.json") // the machine was repaired
+	remove(t, third.DataDir, "member/wrong-state.json") // the machine was repaired
 	c.startAgain(2)
 	c.await("three voters", func() bool { return c.voters(0) == 3 })
 }

@@ -85,7 +85,7 @@ func (n *nemesis) awaitJoin(ctx context.Context, member int) error {
 		poll, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
 		notReady := m.WaitReady(poll) // other servers have no superblock
 		cancel()
-		if _, err := os.Stat(filepath.Join(m.DataDir, "super")); err == nil || notReady == nil {
+		if _, err := os.Stat(filepath.Join(m.WALDir(), "super")); err == nil || notReady == nil {
 			return nil
 		}
 		if m.Running() {

@@ -55,7 +55,7 @@ func readMember(ctx context.Context, m *proc.Member, c, admin *clientv3.Client, 
 	if err != nil {
 		return e, fmt.Errorf("torture: HashKV of %s: %w", m.Name, err)
 	}
-	_, err = os.Stat(filepath.Join(m.DataDir, "set-aside"))
+	_, err = os.Stat(filepath.Join(m.FilesDir(), "set-aside"))
 	e.Hash, e.SetAside = hash.Hash, err == nil
 	return e, nil
 }

@@ -112,7 +112,7 @@ func TestInstallation(t *testing.T) {
 		{"an upgrade keeps settings, data and the process", "echo '# mine' >>/etc/holdfast/holdfast.yaml; before=$(systemctl show -P MainPID holdfast); " + install +
 			"[ $before = $(systemctl show -P MainPID holdfast) ]; systemctl restart holdfast; holdfast get a; tail -1 /etc/holdfast/holdfast.yaml", "1\n# mine"},
 		{"a wrong setting is no reason to try again", "echo 'nme: x' >>/etc/holdfast/holdfast.yaml; systemctl restart holdfast || true; sleep 6; systemctl show -P ActiveState -P NRestarts holdfast", "0\nfailed"},
-		{"a removal keeps settings and data", "dpkg -r holdfast; ls /etc/holdfast /var/lib/holdfast", "super"},
+		{"a removal keeps settings and data", "dpkg -r holdfast; ls /etc/holdfast /var/lib/holdfast/member/wal", "super"},
 		{"a purge says what it removes", "dpkg -P holdfast; ls -d /etc/holdfast /var/lib/holdfast 2>/dev/null || true", "removing the member's data: /var/lib/holdfast"},
 	} {
 		out, err := m.try(step.script)

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"path"
 	"strconv"
 
 	"github.com/holdfast-db/holdfast/internal/health/reason"
@@ -14,10 +15,14 @@ func hex(id uint64) string { return strconv.FormatUint(id, 16) }
 func (s *starter) dirArguments() string { return dirArguments(s.cfg.Dir, s.cfg.LogDir) }
 
 func dirArguments(dir, logDir string) string {
-	if logDir != dir {
-		return reason.ShellWord(dir) + " --wal-dir " + reason.ShellWord(logDir)
+	flag := ""
+	if walPlace(dir, logDir) != walInData {
+		flag = " --wal-dir " + reason.ShellWord(logDir)
 	}
-	return reason.ShellWord(dir)
+	if logDir != dir && path.Base(dir) == "member" { // operators know the directory above as --data-dir
+		dir = path.Dir(dir)
+	}
+	return reason.ShellWord(dir) + flag
 }
 
 // historyChoices returns advice for an operator whose member has a different history than its peers. The advice lists

@@ -42,6 +42,8 @@ func describeExtraFile(fs disk.FS, dir, name string) ([]ExtraFile, error) {
 		return listNumbered(fs, at, "this member's old data; kept until `holdfast set-aside delete` removes it")
 	case name == replacedDir:
 		return listNumbered(fs, at, "data from before a reset, `holdfast recover` or `restore`; kept until `holdfast set-aside delete` removes it")
+	case strings.HasPrefix(name, "etcd-"):
+		return []ExtraFile{{at, "etcd's files from before the import; remove the directory once you won't return to etcd"}}, nil
 	case name == preparedDir:
 		return []ExtraFile{{at, "incomplete data from an interrupted `holdfast recover` or `restore`; the next run of either command removes it"}}, nil
 	case name == replacementFile:

@@ -67,14 +67,17 @@ func CheckFiles(fs disk.FS, dir, logDir string) error {
 	})
 	for _, later := range starts {
 		d.peers = append(d.peers, later.Peers...)
-		if later.WALDir != "" && later.WALDir != WALPlace(dir, logDir) {
-			d.WALDir = later.walDir(dir)
+		if later.WALDir != "" && later.WALDir != walPlace(dir, logDir) {
+			d.WALDir = later.WALDir
 		}
+	}
+	if d.WALDir == walInData {
+		d.WALDir = ownWAL(fs, dir)
 	}
 	if d.Reason = d.find(fs, dir, logDir, id, len(starts) > 0); d.Reason == "" {
 		return nil
 	}
-	if d.NoWAL && logDir == dir {
+	if d.NoWAL && walPlace(dir, logDir) == walInData {
 		d.dirs += " --wal-dir " + d.dirs // recover would otherwise suspect a forgotten flag
 	}
 	return d
@@ -86,14 +89,18 @@ func (d *Disagreement) find(fs disk.FS, dir, logDir string, id wal.Identity, sta
 	if d.WALDir != "" {
 		correct = "the member was last started with its WAL in " + d.WALDir + ", so pass that directory as --wal-dir"
 	}
-	second, err := wal.Identify(fs, dir)
+	secondDir, separate := dir, walPlace(dir, logDir) != walInData
+	if separate {
+		secondDir = ownWAL(fs, dir)
+	}
+	second, err := wal.Identify(fs, secondDir)
 	snapshots, _ := fs.List(path.Join(dir, replica.SnapshotDir)) // the directory may be missing
-	switch hasSecond := logDir != dir && err == nil; {
+	switch hasSecond := logDir != secondDir && err == nil; {
 	case hasSecond && d.NoWAL:
-		return fmt.Sprintf("there is no WAL in --wal-dir %s, but --data-dir %s has a WAL: move super, *.wal and *.spare to the WAL directory, or omit the flag", logDir, dir)
-	case hasSecond && second != id && hasHistory(fs, dir):
-		return fmt.Sprintf("--data-dir %s and --wal-dir %s hold different WALs, as after a restore without --wal-dir: repeat the restore with --wal-dir, "+
-			"or omit the flag, or move super, *.wal and *.spare from the data directory to a new directory, which `holdfast salvage` can read", dir, logDir)
+		return fmt.Sprintf("there is no WAL in --wal-dir %s, but %s has a WAL: move super, *.wal and *.spare to the WAL directory, or omit the flag", logDir, secondDir)
+	case hasSecond && second != id && hasHistory(fs, secondDir):
+		return fmt.Sprintf("%s and --wal-dir %s hold different WALs, as after a restore without --wal-dir: repeat the restore with --wal-dir, "+
+			"or omit the flag, or move super, *.wal and *.spare from the first directory to a new directory, which `holdfast salvage` can read", secondDir, logDir)
 	case d.NoWAL && slices.ContainsFunc(snapshots, snapshot.IsName):
 		return fmt.Sprintf("there is no WAL in %s, but %s has snapshots: %s; %s", logDir, dir, correct, saveSnapshot(dir))
 	case d.NoWAL && startedLater:
@@ -103,7 +110,7 @@ func (d *Disagreement) find(fs disk.FS, dir, logDir string, id wal.Identity, sta
 	case startedLater:
 		return fmt.Sprintf("%s records a start that the WAL in %s lacks, so that WAL is outdated, or a copy was written over newer files: %s", dir, logDir, correct)
 	}
-	if problem := fork.CompareVolumes(fs, path.Join(dir, replica.SnapshotDir), logDir, logDir != dir); problem != nil {
+	if problem := fork.CompareVolumes(fs, path.Join(dir, replica.SnapshotDir), logDir, separate); problem != nil {
 		return fmt.Sprintf("%v: %s; %s", problem, correct, saveSnapshot(dir))
 	}
 	return ""

@@ -111,9 +111,6 @@ func DropUnfounded(fs disk.FS, dir, logDir string, cluster uint64) (dropped bool
 	if !holdsNothing(fs, dir, logDir, cluster) {
 		return false, nil
 	}
-	if err := unbindFolderRecord(fs, dir); err != nil {
-		return false, err
-	}
 	// The move survives a crash as a whole, unlike a deletion of several files.
 	moved, err := replacement{}.begin(fs, slices.Compact([]string{dir, logDir}))
 	if err != nil {
@@ -129,7 +126,8 @@ func DropUnfounded(fs disk.FS, dir, logDir string, cluster uint64) (dropped bool
 // holdsNothing reports whether a member has no snapshot, and only one WAL, which is intact, has no entries, and belongs to
 // another cluster than the given one.
 func holdsNothing(fs disk.FS, dir, logDir string, cluster uint64) bool {
-	if second, err := wal.Exists(fs, dir); dir != logDir && (second || err != nil) {
+	own := ownWAL(fs, dir)
+	if second, err := wal.Exists(fs, own); own != logDir && (second || err != nil) {
 		return false
 	}
 	snapshots, err := fs.List(path.Join(dir, replica.SnapshotDir))

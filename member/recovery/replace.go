@@ -103,7 +103,7 @@ func CompleteReplacement(fs disk.FS, dirs ...string) error {
 		return err
 	}
 	if !r.Moved {
-		for _, dir := range dirs {
+		for _, dir := range withSecondWAL(dirs) {
 			if err := moveData(fs, dir, r.oldIn(dir)); err != nil {
 				return err
 			}

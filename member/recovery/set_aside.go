@@ -44,7 +44,7 @@ func (s *starter) beginRejoin(r readmission) error {
 	}
 	// Move the data aside, unless the WAL is already the new one, created by an earlier start.
 	if err != nil || id.Incarnation != raft.Incarnation(r.Incarnation) {
-		for _, dir := range s.dirs() {
+		for _, dir := range withSecondWAL(s.dirs()) {
 			to := path.Join(dir, asidedir.Name, strconv.Itoa(r.Aside))
 			if err := s.retryWhileDiskFull(func() error { return moveData(s.fs, dir, to) }); err != nil {
 				return fmt.Errorf("set aside the old data in %s: %w", dir, err)
@@ -84,6 +84,15 @@ func (s *starter) dirs() []string {
 	return slices.Compact([]string{s.cfg.Dir, s.cfg.LogDir})
 }
 
+// withSecondWAL adds [DefaultWAL] to the directories of a member with --wal-dir. A WAL there is from a start or a restore
+// without that flag, and would disagree with any new data.
+func withSecondWAL(dirs []string) []string {
+	if walPlace(dirs[0], dirs[len(dirs)-1]) == walInData {
+		return dirs
+	}
+	return slices.Insert(slices.Clone(dirs), 1, DefaultWAL(dirs[0]))
+}
+
 func (s *starter) readmissionPath() string { return path.Join(s.cfg.Dir, readmissionFile) }
 
 func (s *starter) saveReadmission(r readmission) error { return SaveNote(s.fs, s.readmissionPath(), r) }
@@ -105,8 +114,11 @@ func moveData(fs disk.FS, from, to string) error {
 		return err
 	}
 	names, err := dataIn(fs, from)
-	if err != nil || len(names) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(names) == 0 && (!isDir(fs, from) || !isDir(fs, to)) { // otherwise a killed process may have left renames unsynced
+		return nil
 	}
 	if err := fs.MkdirAll(to); err != nil {
 		return err
@@ -122,6 +134,11 @@ func moveData(fs disk.FS, from, to string) error {
 		}
 	}
 	return errors.Join(fs.SyncDir(to), fs.SyncDir(from))
+}
+
+func isDir(fs disk.FS, dir string) bool {
+	_, err := fs.List(dir)
+	return err == nil
 }
 
 func moveFiles(fs disk.FS, from, to string) error {

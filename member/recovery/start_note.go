@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // startNote records a start in the data directory, once that start has opened the WAL. The file's name has the boot
@@ -31,21 +32,25 @@ const (
 	walInData    = "."
 )
 
-// WALPlace returns the form in which a file in the data directory records the WAL directory.
-func WALPlace(dir, logDir string) string {
-	data, _ := filepath.Abs(dir) // "" after an error, which means unknown
-	log, _ := filepath.Abs(logDir)
-	if data == log {
+// DefaultWAL returns the WAL directory of a server without --wal-dir, whose other files are in dir.
+func DefaultWAL(dir string) string { return path.Join(dir, "wal") }
+
+// walPlace returns the form in which a note records the WAL directory. The result is walInData for a member without
+// --wal-dir, whether the WAL is beside the other files or in [DefaultWAL].
+func walPlace(dir, logDir string) string {
+	if logDir == dir || logDir == DefaultWAL(dir) {
 		return walInData
 	}
+	log, _ := filepath.Abs(logDir) // "" after an error, which means unknown
 	return log
 }
 
-func (n startNote) walDir(dir string) string {
-	if n.WALDir == walInData {
-		return dir
+// ownWAL returns the directory in which a member has a WAL if the member has no --wal-dir.
+func ownWAL(fs disk.FS, dir string) string {
+	if _, err := wal.Identify(fs, DefaultWAL(dir)); err == nil {
+		return DefaultWAL(dir)
 	}
-	return n.WALDir
+	return dir
 }
 
 func isStartNote(name string) bool {
@@ -69,7 +74,7 @@ func loadStarts(fs disk.FS, dir, logDir string) (starts []startNote) {
 			continue
 		}
 		// folderRecord is written before the WAL is opened, so its last boot counts only against a leftover original.
-		if leftover := logDir == dir && n.WALDir != walInData && n.WALDir != ""; name == folderRecord && !leftover {
+		if leftover := walPlace(dir, logDir) == walInData && n.WALDir != walInData && n.WALDir != ""; name == folderRecord && !leftover {
 			n.Boot = max(n.Boot, 1) - 1
 		}
 		starts = append(starts, n)
@@ -81,7 +86,7 @@ func loadStarts(fs disk.FS, dir, logDir string) (starts []startNote) {
 func (s *starter) noteStart() error {
 	opened := s.result.Replica.Recovered()
 	name := fmt.Sprintf("start-%d.json", opened.Boot)
-	note := startNote{opened.Incarnation, opened.Boot, WALPlace(s.cfg.Dir, s.cfg.LogDir), s.set.Others}
+	note := startNote{opened.Incarnation, opened.Boot, walPlace(s.cfg.Dir, s.cfg.LogDir), s.set.Others}
 	err := SaveNote(s.fs, path.Join(s.cfg.Dir, name), note)
 	if err == nil {
 		err = forgetStarts(s.fs, s.cfg.Dir, name)
@@ -110,14 +115,17 @@ func unbindFolderRecord(fs disk.FS, dir string) error {
 	return SaveNote(fs, path.Join(dir, folderRecord), fields)
 }
 
-// forgetStarts removes the start notes in dir, except the named note.
+// forgetStarts removes the start notes in dir, except the named note, which supersedes folderRecord.
 func forgetStarts(fs disk.FS, dir, keep string) error {
 	names, err := fs.List(dir)
 	if errors.Is(err, disk.ErrNotExist) {
 		return nil
 	}
 	for _, name := range names {
-		if name != keep && isStartNote(strings.TrimSuffix(name, ".tmp")) {
+		switch {
+		case name == folderRecord && keep == "":
+			err = errors.Join(err, unbindFolderRecord(fs, dir))
+		case name == folderRecord, name != keep && isStartNote(strings.TrimSuffix(name, ".tmp")):
 			err = errors.Join(err, DropNote(fs, path.Join(dir, name)))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -120,14 +121,14 @@ func (c *DataCheck) Damaged() bool {
 
 // CheckData reads all of a stopped member's data and changes nothing.
 func CheckData(d DataDirs) (c DataCheck, err error) {
-	err = d.lockedForReading(func(fs disk.FS) error {
-		if c, err = d.check(fs); err != nil {
+	err = d.lockedForReading(func(fs disk.FS, p datadir.Place) error {
+		if c, err = d.check(fs, p); err != nil {
 			return err
 		}
 		if c.FolderNotice, err = d.FolderNotice(); err != nil {
 			return err
 		}
-		c.Beside, err = recovery.ListExtraFiles(fs, d.list()...)
+		c.Beside, err = recovery.ListExtraFiles(fs, p.List()...)
 		return err
 	})
 	c.Beside = slices.DeleteFunc(c.Beside, func(b recovery.ExtraFile) bool {
@@ -138,26 +139,26 @@ func CheckData(d DataDirs) (c DataCheck, err error) {
 
 // ReadWhole reads a stopped member's data, and refuses data of which a part is known to be missing.
 func ReadWhole(d DataDirs) (found *replica.Checkup, err error) {
-	err = d.lockedForReading(func(fs disk.FS) error {
-		if found, err = replica.Check(fs, d.Data, d.log()); err != nil {
+	err = d.lockedForReading(func(fs disk.FS, p datadir.Place) error {
+		if found, err = replica.Check(fs, p.Files, p.WAL); err != nil {
 			return err
 		}
 		if len(found.Missing) > 0 {
 			return errors.New(found.Missing[0])
 		}
-		return cmp.Or(found.Start, recovery.CheckFiles(fs, d.Data, d.log()))
+		return cmp.Or(found.Start, recovery.CheckFiles(fs, p.Files, p.WAL))
 	})
 	return found, err
 }
 
 // check verifies the WAL and the snapshots.
-func (d DataDirs) check(fs disk.FS) (DataCheck, error) {
+func (d DataDirs) check(fs disk.FS, p datadir.Place) (DataCheck, error) {
 	reads := disk.RecordReadErrors(fs)
-	found, err := replica.Check(reads, d.Data, d.log())
+	found, err := replica.Check(reads, p.Files, p.WAL)
 	if err != nil {
 		return DataCheck{}, disk.AfterReadErrors(reads.Failed(), err)
 	}
-	files := d.disagreement(fs)
+	files := disagreement(fs, p)
 	if files != nil {
 		found.Start, found.Missing = files, append(found.Missing, writesOfOtherFiles)
 	}
@@ -168,7 +169,7 @@ func (d DataDirs) check(fs disk.FS) (DataCheck, error) {
 	if c.ReadErrors = reads.Failed(); c.ReadErrors != nil && c.Reason != "" {
 		c.Reason = disk.ErrUnreadable.Error()
 	}
-	if c.Reason == "" && recovery.Superseded(fs, d.Data, found.Log.Super.Incarnation) {
+	if c.Reason == "" && recovery.Superseded(fs, p.Files, found.Log.Super.Incarnation) {
 		c.Verdict, c.Superseded = DataNeedsOperator, true
 	}
 	return c, nil
@@ -181,16 +182,20 @@ func holdsNoFile(dir string) bool {
 }
 
 // lockedForReading runs f while no member can open the directories.
-func (d DataDirs) lockedForReading(f func(disk.FS) error) error {
+func (d DataDirs) lockedForReading(f func(disk.FS, datadir.Place) error) error {
 	fs := disk.ReadOnly{}
-	lock, err := wal.Lock(fs, d.log())
+	p, err := d.at(fs).Find()
+	if err != nil {
+		return err
+	}
+	lock, err := wal.Lock(fs, p.WAL)
 	if errors.Is(err, disk.ErrLocked) {
-		return fmt.Errorf("%w: %s", ErrRunning, d.log())
+		return fmt.Errorf("%w: %s", ErrRunning, p.WAL)
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(f(fs), lock.Close())
+	return errors.Join(f(fs, p), lock.Close())
 }
 
 // ErrRunning is returned where only a stopped member's data can be read.

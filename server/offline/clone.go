@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
@@ -22,9 +23,9 @@ func (s Startup) StartOrClone(host recovery.Host, set recovery.Settings, cfg rep
 	if !errors.As(refusal, new(recovery.UnlistedCopy)) {
 		return started, refusal
 	}
-	dirs := DataDirs{Data: cfg.Dir, Log: cfg.LogDir}
-	err := dirs.folder(cfg.FS).Locked(func() error {
-		found, err := replica.Salvage(cfg.FS, dirs.Data, dirs.log())
+	dirs := datadir.Place{Files: cfg.Dir, WAL: cfg.LogDir}
+	err := dirs.Locked(cfg.FS, func() error {
+		found, err := replica.Salvage(cfg.FS, dirs.Files, dirs.WAL)
 		if err != nil {
 			return fmt.Errorf("--force-new-cluster: read the copy: %w", err)
 		}
@@ -43,18 +44,18 @@ func (s Startup) StartOrClone(host recovery.Host, set recovery.Settings, cfg rep
 // Clone replaces a copy's data with a cluster of one that has the same keys and revisions, and
 // shares no ID or address with the original. After a crash, the directories hold the copy or the
 // clone. The caller holds the lock.
-func (s Startup) Clone(fs disk.FS, dirs DataDirs, found *replica.Salvaged, set recovery.Settings) error {
-	if err := errors.Join(recovery.ForgetForce(fs, dirs.Data), recovery.DropPrepared(fs, dirs.list()...)); err != nil {
+func (s Startup) Clone(fs disk.FS, dirs datadir.Place, found *replica.Salvaged, set recovery.Settings) error {
+	if err := errors.Join(recovery.ForgetForce(fs, dirs.Files), recovery.DropPrepared(fs, dirs.List()...)); err != nil {
 		return err
 	}
 	c := replica.DefaultConfig()
-	c.FS, c.Rand, c.Dir, c.LogDir = fs, machine.NewRand(), recovery.Prepared(dirs.Data), recovery.Prepared(dirs.log())
+	c.FS, c.Rand, c.Dir, c.LogDir = fs, machine.NewRand(), recovery.Prepared(dirs.Files), recovery.Prepared(dirs.WAL)
 	c.Member, c.Cluster = raft.NodeID(settings.MemberID(set.URLs, set.Token)), c.Rand.Uint64()|1
 	c.Initial.Members = []raft.Member{{ID: c.Member, Address: strings.Join(slices.Sorted(slices.Values(set.URLs)), ","), Voter: true}}
 	if err := replica.Restore(c, found.Content()); err != nil {
-		return errors.Join(fmt.Errorf("--force-new-cluster: write the clone: %w", err), recovery.DropPrepared(fs, dirs.list()...))
+		return errors.Join(fmt.Errorf("--force-new-cluster: write the clone: %w", err), recovery.DropPrepared(fs, dirs.List()...))
 	}
-	old, err := dirs.replace(fs, recovery.Replace)
+	old, err := recovery.Replace(fs, dirs.List()...)
 	if err != nil {
 		return fmt.Errorf("--force-new-cluster: install the clone: %w", err)
 	}

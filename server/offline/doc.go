@@ -9,11 +9,11 @@
 //   - Recovery by an operator: find_data.go and check_data.go (inspect a stopped member), recover.go (continue after a
 //     lost quorum), salvage.go (write the intact data to a file), clone.go (make a separate cluster from a copy).
 //     Package member/recovery decides a member's automatic recovery.
-//   - Before a start: startup.go; for etcd's folder "member", member_folder.go and member_folder_advice.go.
+//   - Before a start: startup.go; for the folder "member", member_folder.go and member_folder_advice.go.
 //
 // # Subpackages
 //
-//	datadir      the folder "member": resets, and imports after etcdutl
+//	datadir      the layout: the folder "member", the move from the older layout, and etcd's files
 //	interchange  etcd's database file
 //	setaside     the list of set-aside data, and its deletion
 package offline

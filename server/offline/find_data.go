@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -27,8 +28,12 @@ func FindData(dir, logDir string) (DataDirs, error) {
 	for at := d.Data; isInner(filepath.Base(at)); at = filepath.Dir(at) {
 		places = append(places, filepath.Dir(at))
 	}
+	// DIR/member/wal looks like a whole data directory, but the snapshots are outside.
+	if parent := filepath.Dir(d.Data); (DataDirs{Data: parent}).Place().WAL == d.Data {
+		places = places[1:]
+	}
 	for _, at := range places {
-		if exists, err := holdsMember(fs, DataDirs{Data: at}); err != nil || exists {
+		if exists, err := (DataDirs{Data: at}).exists(fs); err != nil || exists {
 			return DataDirs{Data: at}, err
 		}
 	}
@@ -36,39 +41,46 @@ func FindData(dir, logDir string) (DataDirs, error) {
 		notice, err := DataDirs{Data: at}.FolderNotice()
 		foreign := identity.CheckForeign(fs, at)
 		switch {
-		case err == nil && notice != "" && foreign == nil && !hasSnapshots(fs, at):
+		case err == nil && notice != "" && foreign == nil && !datadir.HasSnapshots(fs, at):
 			return d, fmt.Errorf("%w: %s; %s", wal.ErrNew, at, notice)
 		case err == nil && notice != "" && foreign != nil:
 			return d, fmt.Errorf("%w: %s", identity.ErrForeign, notice)
-		case foreign != nil && !hasSnapshots(fs, at): // otherwise the database was imported, and --wal-dir is missing
-			return d, foreign
 		}
 	}
-	return d, explainMissing(fs, d.Data)
+	return d, explainMissing(fs, d)
 }
 
 // findWithLog is FindData for a member with --wal-dir.
 func findWithLog(fs disk.FS, d DataDirs) (DataDirs, error) {
-	if setAsideName(d.Log) == "" && !holdsCopyOfWAL(fs, d) {
+	own := DataDirs{Data: d.Data}.Place()
+	if setAsideName(d.Log) == "" && !holdsCopyOfWAL(fs, own.WAL, d.Log) {
 		d.Log = filepath.Join(d.Log, setAsideName(d.Data))
 	}
-	exists, err := holdsMember(fs, d)
+	exists, err := d.exists(fs)
 	switch {
 	case err != nil || exists:
 		return d, err
-	case setaside.HasWAL(d.Data):
+	case setaside.HasWAL(own.WAL):
 		return d, fmt.Errorf("%w: %s; %s has a WAL, which the command reads without --wal-dir", wal.ErrNew, d.Log, d.Data)
-	case hasSnapshots(fs, d.Data):
+	case datadir.HasSnapshots(fs, own.Files):
 		return d, fmt.Errorf("%w: %s; to read snapshots without a WAL, run %s", wal.ErrNew, d.Log, salvageWithoutLog(d.Data))
 	}
 	return d, fmt.Errorf("%w: %s; check both paths", wal.ErrNew, d.Log)
 }
 
+func (d DataDirs) exists(fs disk.FS) (bool, error) {
+	p, err := d.at(fs).Find()
+	if err != nil {
+		return false, err
+	}
+	return holdsMember(fs, p)
+}
+
 // holdsCopyOfWAL reports whether both directories hold the same WAL. A command that lacked --wal-dir sets the
 // snapshots aside with the leftover original, while the current WAL stays in place.
-func holdsCopyOfWAL(fs disk.FS, d DataDirs) bool {
-	leftover, leftoverErr := wal.Identify(fs, d.Data)
-	current, currentErr := wal.Identify(fs, d.Log)
+func holdsCopyOfWAL(fs disk.FS, own, separate string) bool {
+	leftover, leftoverErr := wal.Identify(fs, own)
+	current, currentErr := wal.Identify(fs, separate)
 	return leftoverErr == nil && currentErr == nil && leftover == current
 }
 
@@ -91,12 +103,12 @@ func isInner(name string) bool {
 }
 
 // holdsMember is also true where holdfast recover was interrupted.
-func holdsMember(fs disk.FS, d DataDirs) (bool, error) {
-	exists, err := wal.Exists(fs, d.log())
+func holdsMember(fs disk.FS, p datadir.Place) (bool, error) {
+	exists, err := wal.Exists(fs, p.WAL)
 	if err != nil || exists {
 		return exists, err
 	}
-	exists, err = recovery.Interrupted(fs, d.Data)
+	exists, err = recovery.Interrupted(fs, p.Files)
 	if errors.Is(err, disk.ErrNotExist) {
 		return false, nil
 	}
@@ -104,26 +116,22 @@ func holdsMember(fs disk.FS, d DataDirs) (bool, error) {
 }
 
 // explainMissing says where the log may be that isn't in dir.
-func explainMissing(fs disk.FS, dir string) error {
+func explainMissing(fs disk.FS, d DataDirs) error {
+	dir, files := d.Data, d.Place().Files
 	names, err := fs.List(dir)
 	if err != nil {
 		return err
 	}
-	if copies, err := setaside.List(dir, ""); err == nil && len(copies) > 0 {
+	if copies, err := setaside.List(files, ""); err == nil && len(copies) > 0 {
 		return fmt.Errorf("%w: %s; add the member's --wal-dir if it has one, or pass a directory of set-aside data such as %s", wal.ErrNew, dir, copies[len(copies)-1].Paths[0])
 	}
-	if hasSnapshots(fs, dir) {
+	if datadir.HasSnapshots(fs, files) {
 		return fmt.Errorf("%w: %s has only snapshots; add the member's --wal-dir. If there is no WAL, run %s", wal.ErrNew, dir, salvageWithoutLog(dir))
 	}
 	for _, name := range names {
-		if exists, err := wal.Exists(fs, filepath.Join(dir, name)); err == nil && exists {
+		if exists, err := (DataDirs{Data: filepath.Join(dir, name)}).exists(fs); err == nil && exists {
 			return fmt.Errorf("%w: %s; found a WAL in %s", wal.ErrNew, dir, filepath.Join(dir, name))
 		}
 	}
 	return fmt.Errorf("%w: %s; if the member uses --wal-dir, pass that flag here too", wal.ErrNew, dir)
-}
-
-func hasSnapshots(fs disk.FS, dir string) bool {
-	names, _ := fs.List(filepath.Join(dir, replica.SnapshotDir)) // the folder may be missing
-	return slices.ContainsFunc(names, func(name string) bool { return filepath.Ext(name) == ".snap" })
 }

@@ -38,9 +38,6 @@ type ImportOptions struct {
 	AllowFewerMembers bool
 	// AllowMissingWrites accepts a file that may lack writes that etcd has acknowledged.
 	AllowMissingWrites bool
-	// MovableFolder makes an import keep the snapshot in the folder "member" until the first start. As after
-	// "etcdutl snapshot restore", that folder alone then restores the member in another data directory.
-	MovableFolder bool
 	// TempDir receives the temporary directory of RehearseImport. The default is the system's directory.
 	TempDir string
 	// Progress, if not nil, receives a line at the start of each phase.

@@ -48,7 +48,7 @@ func (in *installation) checkBacklog(b datadir.Backlog, checksum bool) (warning 
 
 // checkV2Keys covers the keys that applications wrote through etcd's v2 API, which are outside etcd's database.
 func (in *installation) checkV2Keys() (warning string, err error) {
-	keys := datadir.V2Keys(in.file, in.set.WALDir)
+	keys := datadir.V2Keys(in.file, in.set.WALFlag)
 	if len(keys) == 0 {
 		return "", nil
 	}

@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -35,7 +34,7 @@ const (
 //  1. Write the marker. While the marker exists, the member refuses to start.
 //  2. Build the new data in recovery.Prepared. An error undoes both steps.
 //  3. Swap the new data in, and set any old data aside.
-//  4. Tie the member folder to the new data, and remove the marker.
+//  4. Remove the marker.
 //
 // The same command can be repeated after a crash at any point.
 type installation struct {
@@ -43,9 +42,10 @@ type installation struct {
 	options       ImportOptions
 	set           *settings.Settings
 	fs            disk.FS
-	dirs          []string // the data directory, and the WAL directory if separate
-	revisionFloor int64    // of a restore; see revision.go
-	raise         int64    // what read has added to the snapshot's revision
+	dirs          datadir.Dirs
+	place         datadir.Place // receives the data
+	revisionFloor int64         // of a restore; see revision.go
+	raise         int64         // what read has added to the snapshot's revision
 }
 
 func install(command string, cfg settings.Config, file string, o ImportOptions) (r Restored, err error) {
@@ -53,38 +53,42 @@ func install(command string, cfg settings.Config, file string, o ImportOptions) 
 	if err != nil {
 		return r, err
 	}
-	created := slices.DeleteFunc(slices.Clone(in.dirs), func(dir string) bool {
-		_, err := in.fs.List(dir)
-		return !errors.Is(err, disk.ErrNotExist)
-	})
-	for _, dir := range in.dirs {
-		if err := in.fs.MkdirAll(dir); err != nil {
-			return r, err
-		}
-	}
 	if err := in.checkFolder(); err != nil {
 		return r, err
 	}
-	if cfg.WALDir == "" {
-		if err := in.checkNoSeparateWAL(); err != nil {
-			return r, err
-		}
+	undo, err := in.makeDirectories()
+	if err != nil {
+		return r, err
 	}
-	lock, err := wal.Lock(in.fs, in.set.WALDir)
+	lock, err := wal.Lock(in.fs, in.place.WAL)
 	if errors.Is(err, disk.ErrLocked) {
-		return r, fmt.Errorf("%w: %s", ErrRunning, in.set.WALDir)
+		return r, fmt.Errorf("%w: %s", ErrRunning, in.place.WAL)
 	}
 	if err != nil {
 		return r, err
 	}
 	if r, err = in.run(); err != nil {
+		undo()
+	}
+	r.DataDir = in.set.DataDir
+	return r, errors.Join(err, lock.Close())
+}
+
+// makeDirectories creates the place. undo removes the directories that were missing, unless they have data by then.
+func (in *installation) makeDirectories() (undo func(), err error) {
+	created := slices.DeleteFunc([]string{in.dirs.Data, in.place.Files, in.place.WAL}, func(dir string) bool { return !in.dirs.IsFree(dir) })
+	if err := errors.Join(in.fs.MkdirAll(in.place.Files), in.fs.MkdirAll(in.place.WAL)); err != nil {
+		return nil, err
+	}
+	return func() {
+		if slices.Contains(created, in.dirs.Folder.Files) {
+			in.dirs.Unmark()
+		}
 		for _, dir := range slices.Backward(created) {
 			_ = in.fs.Remove(filepath.Join(dir, datadir.LockFile)) // only the WAL directory has the file
 			_ = in.fs.Remove(dir)                                  // fails unless the directory is empty
 		}
-	}
-	r.DataDir = in.set.DataDir
-	return r, errors.Join(err, lock.Close())
+	}, nil
 }
 
 func newInstallation(command string, cfg settings.Config, file string, o ImportOptions) (*installation, error) {
@@ -99,47 +103,48 @@ func newInstallation(command string, cfg settings.Config, file string, o ImportO
 	if p := o.Point; p != nil && p.OneMember != nil && len(set.Initial.Members) > 1 {
 		return nil, p.OneMember
 	}
-	dirs := DataDirs{Data: filepath.Clean(set.DataDir), Log: filepath.Clean(set.WALDir)}
-	in := &installation{command: command, file: file, options: o, set: set, fs: set.Seams.FS, dirs: dirs.list()}
+	in := &installation{command: command, file: file, options: o, set: set, fs: set.Seams.FS}
 	if in.fs == nil {
 		in.fs = disk.OS{}
 	}
-	return in, nil
+	in.dirs = folderOf(in.fs, set).Dirs
+	in.place, err = in.dirs.Find()
+	return in, err
 }
 
-// checkFolder refuses to create data beside the member's volume, and to restore beside etcd's member
-// folder, since the member would not start.
+// checkFolder refuses directories in which the member would not start on the new data.
 func (in *installation) checkFolder() error {
-	f := folderOf(in.fs, in.set)
-	state, err := f.Examine()
-	if state == datadir.VolumeOnly {
-		return refuseFolder(f.Dirs, state)
+	state, err := in.dirs.Examine()
+	switch {
+	case err != nil:
+		return err
+	case state == datadir.TwoLayouts:
+		return refuseFolder(in.dirs, state)
+	case in.command == restoreCommand && (state == datadir.EtcdOnly || state == datadir.EtcdBeside):
+		move, _ := moveEtcdFiles(in.dirs)
+		return fmt.Errorf("%w: %s holds etcd's database; stop etcd if it runs there, run `%s`, and repeat the restore", identity.ErrForeign, in.dirs.Folder.Files, move)
+	case in.set.WALFlag == "":
+		return in.checkNoSeparateWAL()
 	}
-	if in.command != restoreCommand {
-		return nil
-	}
-	if err == nil && (state == datadir.EtcdOnly || state == datadir.EtcdBeside || state == datadir.ImportedInPlace) {
-		err = fmt.Errorf("%w: %s holds etcd's database; stop etcd if it runs there, run `%s`, and repeat the restore",
-			identity.ErrForeign, f.Folder(), moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
-	}
-	return err
+	return nil
 }
 
 // checkNoSeparateWAL refuses a data directory whose WAL seems to be elsewhere. The member would
 // start from that old WAL, without its snapshots, and ignore the new data.
 func (in *installation) checkNoSeparateWAL() error {
-	dir := in.set.DataDir
-	if command := markedCommand(in.fs, dir); strings.Contains(command, " --wal-dir=") {
+	dir := in.dirs.Data
+	if command := markedCommand(in.fs, in.place.Files); strings.Contains(command, " --wal-dir=") {
 		return fmt.Errorf("the interrupted command in %s had a separate WAL directory: add the member's --wal-dir, as in `%s`", dir, command)
 	}
-	names, err := in.fs.List(dir)
-	if err != nil || !slices.Contains(names, replica.SnapshotDir) || slices.Contains(names, installMarkerFile) {
-		return err
+	names, _ := in.fs.List(in.place.Files) // the directory may be missing
+	if !slices.Contains(names, replica.SnapshotDir) || slices.Contains(names, installMarkerFile) {
+		return nil
 	}
-	if found, err := holdsMember(in.fs, DataDirs{Data: dir}); found || err != nil {
+	if found, err := holdsMember(in.fs, in.place); found || err != nil {
 		return nil // an unreadable WAL is set aside like any other
 	}
-	if slices.Contains(names, datadir.LockFile) && !hasSnapshots(in.fs, dir) {
+	inWAL, _ := in.fs.List(in.place.WAL)
+	if slices.Contains(inWAL, datadir.LockFile) && !datadir.HasSnapshots(in.fs, in.place.Files) {
 		return nil // an emptied directory that held the WAL
 	}
 	return fmt.Errorf("a member has used %s, but its WAL is not there: add the member's --wal-dir; if the member has no such flag and its WAL is lost, add --wal-dir=%s", dir, shellPath(dir))
@@ -147,8 +152,8 @@ func (in *installation) checkNoSeparateWAL() error {
 
 // identifyOldData records the history of the existing data, and its member's peer URLs unless this member has one of them.
 func (in *installation) identifyOldData(r *Restored) {
-	id, _ := wal.Identify(in.fs, in.set.WALDir) // an unreadable WAL has no known owner
-	config, _ := wal.LastKnown(in.fs, in.set.WALDir)
+	id, _ := wal.Identify(in.fs, in.place.WAL) // an unreadable WAL has no known owner
+	config, _ := wal.LastKnown(in.fs, in.place.WAL)
 	r.OldCluster, r.OldLineage = id.Cluster, config.Lineage.ID
 	owner, _ := config.Find(raft.NodeID(id.Member))
 	if !in.advertisesAny(strings.Split(owner.Address, ",")) {
@@ -164,11 +169,11 @@ func (in *installation) progress(phase string) {
 
 // run performs the four steps. The directories are locked.
 func (in *installation) run() (r Restored, err error) {
-	repeated, err := hasInstallMarker(in.fs, in.set.DataDir)
+	repeated, err := hasInstallMarker(in.fs, in.place.Files)
 	if err != nil {
 		return r, err
 	}
-	if err := recovery.CompleteReplacement(in.fs, in.dirs...); err != nil {
+	if err := recovery.CompleteReplacement(in.fs, in.place.List()...); err != nil {
 		return r, err
 	}
 	if in.command == importCommand && !repeated {
@@ -176,19 +181,21 @@ func (in *installation) run() (r Restored, err error) {
 			return r, err
 		}
 	}
-	defer os.RemoveAll(filepath.Dir(in.scratchFile()))
-	if err = writeInstallMarker(in.fs, in.set.DataDir, in.commandLine()); err == nil {
+	if err = writeInstallMarker(in.fs, in.place.Files, in.commandLine()); err == nil {
 		r, err = in.prepareWithFloor()
 	}
+	if err == nil {
+		err = in.claimFolder()
+	}
 	if err != nil {
-		err = errors.Join(err, recovery.DropPrepared(in.fs, in.dirs...)) // the disk may be full
+		err = errors.Join(err, recovery.DropPrepared(in.fs, in.place.List()...)) // the disk may be full
 		if !repeated {
-			err = errors.Join(err, removeInstallMarker(in.fs, in.set.DataDir))
+			err = errors.Join(err, removeInstallMarker(in.fs, in.place.Files))
 		}
 		return r, err
 	}
 	in.identifyOldData(&r)
-	old, err := recovery.Replace(in.fs, in.dirs...)
+	old, err := recovery.Replace(in.fs, in.place.List()...)
 	if err != nil {
 		return r, err
 	}
@@ -197,40 +204,29 @@ func (in *installation) run() (r Restored, err error) {
 			r.OldData = append(r.OldData, dir)
 		}
 	}
-	if err := in.markFolder(); err != nil {
-		return r, err
+	if in.place != in.dirs.Folder {
+		if err := in.dirs.MarkUnused(); err != nil {
+			return r, err
+		}
 	}
-	return r, errors.Join(removeScratch(in.set.DataDir), removeInstallMarker(in.fs, in.set.DataDir))
+	return r, errors.Join(removeScratch(in.dirs.Data), removeScratch(in.place.Files), removeInstallMarker(in.fs, in.place.Files))
 }
 
-func (in *installation) movable() bool {
-	return in.command == importCommand && in.options.MovableFolder
-}
-
-// scratchFile is the unpacked snapshot. It is in the data directory, since the member's user can write there.
-func (in *installation) scratchFile() string { return filepath.Join(in.set.DataDir, scratchDir, "db") }
-
-// markFolder ties the member folder to the new data.
-func (in *installation) markFolder() error {
-	folder := folderOf(in.fs, in.set)
-	if err := cmp.Or(folder.Mark(0), folder.MarkUnused()); err != nil || !in.movable() {
-		return err
+// claimFolder keeps other programs from serving an empty store beside the new data, and a start from replacing that data.
+func (in *installation) claimFolder() error {
+	if in.place == in.dirs.Folder {
+		return in.dirs.Mark()
 	}
-	restore := datadir.Restore{Member: in.set.Member, Cluster: in.set.Cluster, Initial: in.set.Initial, Raise: in.options.RaiseRevision}
-	return folder.MakeMovable(in.scratchFile(), restore)
+	return in.dirs.CancelPending()
 }
 
 // checkEmpty accepts data whose member folder was removed, since a start would set that data aside.
 func (in *installation) checkEmpty() error {
-	if state, err := folderOf(in.fs, in.set).Examine(); err != nil || state == datadir.Removed {
+	if state, err := in.dirs.Examine(); err != nil || state == datadir.Removed {
 		return err
 	}
-	for _, dir := range in.dirs {
-		exists, err := wal.Exists(in.fs, dir)
-		if err != nil {
-			return err
-		}
-		if exists {
+	for _, dir := range append(in.place.List(), recovery.DefaultWAL(in.dirs.Folder.Files)) {
+		if in.dirs.HasWAL(dir) {
 			return fmt.Errorf("%w: %s; choose another directory, or replace the data with holdfast restore", replica.ErrHasData, dir)
 		}
 	}
@@ -245,15 +241,14 @@ func (in *installation) prepareWithFloor() (r Restored, err error) {
 		}
 		return r, err
 	}
-	dirs := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}
-	if files := dirs.disagreement(in.fs); files != nil && !files.NoWAL && len(in.dirs) == 1 {
+	if files := disagreement(in.fs, in.place); files != nil && !files.NoWAL && in.dirs.Older.WAL == in.dirs.Data {
 		r.LaterStart, r.LastWALDir = files.Reason, files.WALDir
 	}
-	revision, floor := dirs.dataRevision(in.fs), dirs.storedFloor(in.fs)
+	revision, floor := dataRevision(in.fs, in.place), storedFloor(in.fs, in.place)
 	if revision >= floor {
 		r.OldRevision = revision
 	}
-	earlier := max(revision, floor, dirs.setAsideRevision(in.fs))
+	earlier := max(revision, floor, setAsideRevision(in.fs, in.place))
 	if p := in.options.Point; p != nil {
 		earlier = max(earlier, p.RevisionMax)
 	}
@@ -268,18 +263,16 @@ func (in *installation) prepareWithFloor() (r Restored, err error) {
 
 // prepare builds the new data beside the old data.
 func (in *installation) prepare() (got Imported, err error) {
-	if err := recovery.DropPrepared(in.fs, in.dirs...); err != nil {
+	if err := recovery.DropPrepared(in.fs, in.place.List()...); err != nil {
 		return got, err
 	}
-	database := in.scratchFile()
-	scratch := filepath.Dir(database)
-	if err := errors.Join(os.RemoveAll(scratch), os.Mkdir(scratch, 0o700)); err != nil {
+	scratch := filepath.Join(in.place.Files, scratchDir) // the member's user can write there
+	database := filepath.Join(scratch, "db")
+	if err := errors.Join(os.RemoveAll(scratch), os.MkdirAll(scratch, 0o700)); err != nil {
 		return got, err
 	}
-	if !in.movable() {
-		defer os.RemoveAll(scratch) // the next steps may need the space
-	}
-	backlog := datadir.ReadBacklog(in.file, in.set.WALDir) // before the copy, in case etcd stops meanwhile
+	defer os.RemoveAll(scratch)                             // the next steps may need the space
+	backlog := datadir.ReadBacklog(in.file, in.set.WALFlag) // before the copy, in case etcd stops meanwhile
 	in.progress("unpacking the file (1/3)")
 	checksum, err := in.unpack(database)
 	if err != nil {
@@ -320,7 +313,7 @@ func (in *installation) build(database string, member, cluster uint64, initial r
 		return got, err
 	}
 	c := replica.DefaultConfig()
-	c.FS, c.Dir, c.LogDir, c.Rand = in.fs, recovery.Prepared(in.set.DataDir), recovery.Prepared(in.set.WALDir), machine.NewRand()
+	c.FS, c.Dir, c.LogDir, c.Rand = in.fs, recovery.Prepared(in.place.Files), recovery.Prepared(in.place.WAL), machine.NewRand()
 	c.Member, c.Cluster, c.Initial = raft.NodeID(member), settings.ImportedClusterID(cluster, content.Hash()), initial
 	if in.command == restoreCommand {
 		c.Initial.Lineage = raft.Lineage{Origin: raft.Restored, RevisionFloor: uint64(in.revisionFloor)}
@@ -377,7 +370,7 @@ func (in *installation) checkClusterSize(database string) (former int, err error
 	if err != nil {
 		return 0, in.unreadable(err)
 	}
-	onDisk, _ := wal.LastKnown(in.fs, in.set.WALDir)
+	onDisk, _ := wal.LastKnown(in.fs, in.place.WAL)
 	required := len(slices.DeleteFunc(onDisk.Members, func(m raft.Member) bool { return !m.Voter && !m.Joining }))
 	former = max(required, len(inFile))
 	source := "the existing data in " + in.set.DataDir

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// installMarkerFile exists in the data directory while an import or a restore is incomplete.
+	// installMarkerFile exists beside the snapshots while an import or a restore is incomplete.
 	installMarkerFile = "import-incomplete.json"
 	// scratchDir holds the unpacked snapshot file.
 	scratchDir = "import-copy.tmp"
@@ -88,9 +88,6 @@ func removeScratch(dir string) error {
 func (in *installation) commandLine() string {
 	set, preset := in.set, settings.DefaultConfig()
 	words := []string{"holdfast", in.command, shellPath(in.file), "--data-dir=" + shellPath(set.DataDir)}
-	if in.movable() {
-		words[1] = "snapshot restore"
-	}
 	add := func(needed bool, flags string) {
 		if needed {
 			words = append(words, flags)
@@ -99,7 +96,7 @@ func (in *installation) commandLine() string {
 	if p := in.options.Point; p != nil {
 		words = append(words, p.Flags)
 	}
-	add(set.WALDir != set.DataDir, "--wal-dir="+shellPath(set.WALDir))
+	add(set.WALFlag != "" && set.WALFlag != set.DataDir, "--wal-dir="+shellPath(set.WALFlag))
 	add(set.Name != preset.Name, "--name="+reason.ShellWord(set.Name))
 	add(set.InitialAdvertisePeerURLs != preset.InitialAdvertisePeerURLs, "--initial-advertise-peer-urls="+reason.ShellWord(set.InitialAdvertisePeerURLs))
 	add(set.InitialCluster != "", "--initial-cluster="+reason.ShellWord(set.InitialCluster))

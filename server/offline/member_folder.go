@@ -1,10 +1,8 @@
 package offline
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"runtime/debug"
 	"strings"
 
@@ -21,20 +19,20 @@ type memberFolder struct {
 }
 
 func folderOf(fs disk.FS, set *settings.Settings) memberFolder {
-	return memberFolder{datadir.Dirs{FS: fs, Data: set.DataDir, WAL: set.WALDir}, set}
+	return memberFolder{datadir.At(fs, set.DataDir, set.WALFlag), set}
 }
 
 // plan returns what a start must do, or the error that refuses the start.
 func (f memberFolder) plan() (state datadir.State, restore datadir.Restore, err error) {
 	if state, err = f.Examine(); err != nil {
-		return state, restore, err
+		return state, restore, fmt.Errorf("data directory: %w", err)
 	}
 	switch state {
 	case datadir.EtcdOnly:
 		if restore, err = f.ReadRestore(); errors.As(err, new(datadir.Unimportable)) {
 			err = f.refuseEtcd(err)
 		}
-	case datadir.MovedIn:
+	case datadir.Seeded:
 		restore, err = readSeed(f.Dirs)
 	case datadir.EtcdBeside:
 		err = f.refuseEtcd(errEtcdBeside)
@@ -44,138 +42,86 @@ func (f memberFolder) plan() (state datadir.State, restore datadir.Restore, err 
 	return state, restore, err
 }
 
-// checkMemberFolder refuses a start before anything is written.
-func (s Startup) checkMemberFolder() error {
-	f := folderOf(s.FS, s.Settings)
-	if moving, _ := recovery.Interrupted(s.FS, f.Data); moving { // the caller has listed the directory
-		if err := f.Locked(func() error { return nil }); err != nil {
+// checkMemberFolder refuses a start before the folder is changed.
+func (s Startup) checkMemberFolder(f memberFolder) error {
+	if interrupted, _ := recovery.Interrupted(s.FS, f.Data); interrupted { // plan reports an unreadable directory
+		if err := f.Older.Locked(s.FS, func() error { return nil }); err != nil {
 			return fmt.Errorf("complete holdfast recover: %w", err)
 		}
 	}
-	state, _, err := f.plan()
-	if state == datadir.ImportedInPlace {
-		s.Log.Warn("etcd's member folder predates this member's data and is not used; move etcd's files away", "command", moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
-	}
-	if err == nil && f.FolderElsewhere() {
-		s.Log.Warn("the member folder is a mount point or symbolic link, but Holdfast stores the data next to that folder; make sure that the whole data directory is on a persistent volume", "data-dir", f.Data)
-	}
+	_, _, err := f.plan()
 	return err
 }
 
-// SettleMemberFolder performs the reset or the import that is due, and marks the folder for the
-// start that follows.
-func (s Startup) SettleMemberFolder() error {
+// SettleMemberFolder performs the move, the reset or the import that is due, and marks the folder. If the start then
+// fails, the caller calls undo, which removes a new folder that has no data.
+func (s Startup) SettleMemberFolder() (undo func(), err error) {
 	f := folderOf(s.FS, s.Settings)
-	changes := f.ChangeDue()
-	if !changes && !f.HasWAL() {
-		return nil
+	undo = func() {}
+	if f.IsFree(f.Folder.Files) {
+		undo = f.Unmark
 	}
-	return f.Locked(func() error {
-		if changes {
-			if err := s.resetOrImport(f); err != nil {
-				return err
-			}
+	state, restore, err := f.plan()
+	if err == nil && state != datadir.Ready {
+		err = s.moveIntoFolder(f, state, restore)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Mark(); err != nil {
+		if _, missing := s.FS.List(f.Folder.Files); missing != nil { // such as a link to a volume that is not mounted
+			return nil, fmt.Errorf("data directory: %w", err)
 		}
-		if f.HasWAL() && !s.filesDisagree() { // the mark would overwrite evidence
-			s.warnUnmarked(cmp.Or(f.Mark(1), f.markEarlierImport()))
-		}
-		return nil
-	})
+		s.Log.Warn("cannot mark the member folder, so etcd and older releases may not refuse it", "data-dir", f.Data, "reason", err.Error())
+	}
+	s.warnSecondWAL(f)
+	return undo, nil
 }
 
-// markEarlierImport completes an import into etcd's data directory that a released version made.
-func (f memberFolder) markEarlierImport() error {
-	if _, err := os.Stat(f.Marker()); err == nil || f.MarkedUnused() {
-		return nil
+func (s Startup) moveIntoFolder(f memberFolder, state datadir.State, restore datadir.Restore) error {
+	var build func() error
+	switch state {
+	case datadir.EtcdOnly:
+		build = func() error { return s.importDatabase(f, f.Database(), restore) }
+	case datadir.Seeded:
+		build = func() error { return s.importDatabase(f, f.Seed(), restore) }
 	}
-	if state, err := f.Examine(); state != datadir.ImportedInPlace {
-		return err
+	hadOlderData := len(f.OlderNames()) > 0
+	moved, err := f.Move(state, build)
+	if err != nil {
+		return fmt.Errorf("move the data to %s: %w", f.Folder.Files, err)
 	}
-	return f.MarkUnused()
+	if hadOlderData {
+		_ = removeScratch(f.Data) // only copies; a copy that stays takes space
+		s.Log.Info("moved the data into the member folder; removing that folder now deletes the data", "dir", f.Folder.Files)
+	}
+	if moved.Etcd != "" {
+		s.Log.Info("kept etcd's folder as the way back to etcd; this member doesn't use that folder",
+			"dir", moved.Etcd, "wal-dir", moved.EtcdWAL)
+	}
+	if len(moved.OldData) > 0 {
+		s.Log.Warn("the member folder was removed or replaced, so this member was reset; the old data stays until `holdfast set-aside delete` removes it", "old-data", moved.OldData)
+	}
+	return nil
 }
 
-func (s Startup) resetOrImport(f memberFolder) error {
-	state, restore, err := f.plan() // another process may have acted before this one had the lock
-	var old []string
-	switch {
-	case err != nil:
-	case state == datadir.EtcdOnly:
-		old, err = s.importRestore(f, restore)
-	case state == datadir.MovedIn:
-		old, err = s.importSeed(f, restore)
-	case state == datadir.Removed:
-		if old, err = f.Reset(); err != nil {
-			err = fmt.Errorf("%s was removed, but the member's data cannot be set aside: %w", f.Folder(), err)
-		}
-	}
-	if len(old) > 0 && err == nil {
-		s.Log.Warn("the member folder was removed, so this member was reset; the old data stays until `holdfast set-aside delete` removes it", "old-data", old)
-	}
-	return err
-}
-
-// importDatabase replaces the member's data with a database in the folder, and returns where any old data is.
-func (f memberFolder) importDatabase(database string, restore datadir.Restore) (got Imported, old []string, err error) {
+// importDatabase builds new data from a database that a snapshot restore has left in the folder.
+func (s Startup) importDatabase(f memberFolder, database string, restore datadir.Restore) error {
 	defer debug.FreeOSMemory() // the member is about to load the same data again
-	in := installation{command: importCommand, file: database, set: f.set, fs: f.FS, options: ImportOptions{RaiseRevision: restore.Raise}}
-	old, err = f.Import(func() (err error) {
-		got, err = in.build(database, restore.Member, restore.Cluster, restore.Initial)
-		return err
-	})
-	return got, old, err
-}
-
-// importSeed logs no adjustments, because the restore has printed them.
-func (s Startup) importSeed(f memberFolder, restore datadir.Restore) (old []string, err error) {
-	s.Log.Info("importing the member folder of holdfast snapshot restore", "file", f.Seed())
-	got, old, err := f.importDatabase(f.Seed(), restore)
+	s.Log.Info("importing the restored database", "file", database)
+	in := installation{command: importCommand, file: database, set: f.set, fs: f.FS, place: f.Folder, options: ImportOptions{RaiseRevision: restore.Raise}}
+	got, err := in.build(database, restore.Member, restore.Cluster, restore.Initial)
 	if err != nil {
-		return nil, fmt.Errorf("import the restored member folder: %w", err)
+		return fmt.Errorf("import the restored database: %w", err)
 	}
-	s.Log.Info("imported the member folder; removing that folder resets this member", "keys", got.Keys, "revision", got.Revision,
-		"member-id", settings.Hex(got.Member), "cluster-id", settings.Hex(got.Cluster), "voters", got.Voters)
-	s.warnSmallerCluster("holdfast", got)
-	return old, nil
-}
-
-func (s Startup) importRestore(f memberFolder, restore datadir.Restore) (old []string, err error) {
-	s.Log.Info("importing the database restored by etcdutl", "file", f.Database())
-	got, old, err := f.importDatabase(f.Database(), restore)
-	if err != nil {
-		return nil, fmt.Errorf("import etcd's database: %w", err)
-	}
-	s.Log.Info("imported etcd's database; member/snap is no longer used, but removing the member folder resets this member",
+	s.Log.Info("imported the restored database",
 		"keys", got.Keys, "revision", got.Revision, "member-id", settings.Hex(got.Member), "cluster-id", settings.Hex(got.Cluster), "voters", got.Voters)
 	for adjustment := range strings.Lines(got.Adjustments) {
 		s.Log.Warn("the import adjusted a row of etcd's database", "adjustment", strings.TrimSpace(adjustment))
 	}
-	s.warnSmallerCluster("etcdutl", got)
-	return old, nil
-}
-
-func (s Startup) warnSmallerCluster(program string, got Imported) {
 	if listed := len(s.Settings.Initial.Members); got.Voters < listed {
-		s.Log.Warn(program+" restored a smaller cluster than --initial-cluster lists; "+
+		s.Log.Warn("the snapshot was restored for a smaller cluster than --initial-cluster lists; "+
 			"unless that is intended, repeat the restore with --initial-cluster on every member", "restored-voters", got.Voters, "listed", listed)
 	}
-}
-
-// MarkAfterStart covers a WAL that the start has created, or has not opened exactly once. An open
-// member holds the lock.
-func (s Startup) MarkAfterStart(open bool) {
-	f := folderOf(s.FS, s.Settings)
-	switch {
-	case !f.Outdated(), !open && s.filesDisagree():
-	case open:
-		s.warnUnmarked(f.Mark(0))
-	default:
-		_ = f.Locked(func() error { return f.Mark(0) }) // the start's own error matters
-	}
-}
-
-// warnUnmarked lets the member start, as on a full disk: outdated marks never cause a reset.
-func (s Startup) warnUnmarked(err error) {
-	if err != nil {
-		s.Log.Warn("cannot create the member folder; removing it may not reset this member", "data-dir", s.Settings.DataDir, "reason", err.Error())
-	}
+	return nil
 }

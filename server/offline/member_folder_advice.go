@@ -13,40 +13,40 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
-	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
-// ErrMemberFolder refuses a start if the folder "member" does not belong to the data beside it.
+// ErrMemberFolder refuses a start if the folder "member" does not belong to the other files in the data directory.
 var ErrMemberFolder = errors.New("the member folder does not match the data directory")
 
 var errEtcdBeside = errors.New("both Holdfast and etcd have files in this directory, and their data may differ")
 
 // refuseFolder returns the error for a state that does not involve etcd's files, or nil.
 func refuseFolder(d datadir.Dirs, state datadir.State) error {
-	folder, keep := shellPath(d.Folder()), "rm "+shellPath(d.Record())
+	folder := shellPath(d.Folder.Files)
 	switch state {
-	case datadir.RemovedEarlier:
-		reset := "holdfast recover --set-aside " + dirArguments(d.Data, d.WAL)
-		if !d.WALInFolder() { // otherwise the folder holds the WAL that was set aside
-			reset += " && rm -r " + folder
-		}
-		return fmt.Errorf("%w: %s was removed, but the data may have been used or replaced since, for example by an earlier release; "+
-			"to keep the data, run `%s`; to reset the member, run `%s`",
-			ErrMemberFolder, folder, keep, reset)
+	case datadir.TwoLayouts:
+		return fmt.Errorf("%w: %s has data, and %s has other data in the layout of release 0.10; compare both with holdfast check; "+
+			"to serve the folder's data, run `%s`; to serve the other data, run `mv %[2]s %[5]s`",
+			ErrMemberFolder, folder, shellPath(d.Data), moveCommand(d.Data, d.OlderNames(), d.FreeName(d.Data, "older-")), shellPath(d.FreeName(d.Data, "member-")))
 	case datadir.FolderOnly:
-		return fmt.Errorf("%w: %s exists without the data, which Holdfast stores next to that folder; copy or mount the whole data directory; to start empty, run `rm -r %s`",
-			ErrMemberFolder, folder, folder)
-	case datadir.VolumeOnly:
-		return fmt.Errorf("%w: %s is a mount point or symbolic link, but Holdfast stores the data next to that folder, outside that volume; "+
-			"to store the data on the volume, pass --data-dir=%s; if the volume holds etcd's data, first run `holdfast import` with that flag",
-			ErrMemberFolder, folder, shellPath(filepath.Join(d.Folder(), "holdfast")))
+		return fmt.Errorf("%w: %s is from release 0.10 or older, which stored the data next to that folder; copy or mount that whole data directory; to start empty, run `rm %s`",
+			ErrMemberFolder, folder, shellPath(d.Marker()))
 	case datadir.OtherFolder:
-		return fmt.Errorf("%w: %s is an older copy or belongs to another member, and restores no data, because Holdfast stores the data next to that folder; "+
-			"%srestore the whole data directory or a snapshot; to serve the current data, run `%s`",
-			ErrMemberFolder, folder, earlierReset(d), keep)
+		return fmt.Errorf("%w: %s is an older copy or belongs to another member, and restores no data, because release 0.10 and older stored the data next to that folder; "+
+			"restore that whole data directory or a snapshot, or see holdfast set-aside list; to serve the current data, run `rm %s`",
+			ErrMemberFolder, folder, shellPath(d.Record()))
 	}
 	return nil
+}
+
+// moveCommand returns the command that moves files from one directory to a new directory.
+func moveCommand(from string, names []string, to string) string {
+	command := "mkdir " + shellPath(to) + " && mv"
+	for _, name := range names {
+		command += " " + shellPath(filepath.Join(from, name))
+	}
+	return command + " " + shellPath(to)
 }
 
 // readSeed returns the member that a moved folder describes, or the error that refuses the start.
@@ -54,7 +54,7 @@ func readSeed(d datadir.Dirs) (datadir.Restore, error) {
 	restore, err := d.ReadSeed()
 	if errors.Is(err, datadir.ErrDamagedSeed) {
 		err = fmt.Errorf("%w: %s: %w; repeat the restore, and replace the folder again; to start without the restore, run `%s`",
-			ErrMemberFolder, shellPath(d.Folder()), err, cancelSeed(d))
+			ErrMemberFolder, shellPath(d.Folder.Files), err, cancelSeed(d))
 	}
 	return restore, err
 }
@@ -64,54 +64,25 @@ func cancelSeed(d datadir.Dirs) string {
 	return "rm -f " + shellPath(d.Record()) + " && rm " + shellPath(d.Marker())
 }
 
-// dirArguments names a member's directories on the command line of holdfast recover.
-func dirArguments(dataDir, walDir string) string {
-	if walDir == dataDir {
-		return shellPath(dataDir)
-	}
-	return shellPath(dataDir) + " --wal-dir=" + shellPath(walDir)
-}
-
-// earlierReset returns a clause that names where a reset may have put the data, or "".
-func earlierReset(d datadir.Dirs) string {
-	copies, _ := setaside.List(d.Data, d.WAL) // the refusal is complete without the clause
-	var places []string
-	for _, c := range copies {
-		if filepath.Dir(c.Name) == "before-recovery" {
-			places = append(places, shellPath(filepath.Join(d.Data, c.Name)))
-		}
-	}
-	if len(places) == 0 {
-		return ""
-	}
-	return "if the member was started while the folder was missing, that start reset the member, and the earlier data is in " +
-		strings.Join(places, " or ") + " unless you deleted it (to restore it, see \"Undo a recovery\" in docs/recovery.md); otherwise "
-}
-
 // refuseEtcd names the commands that serve etcd's database, and those that start without it.
 func (f memberFolder) refuseEtcd(why error) error {
-	moved := freeEtcdFolder(f.Data)
-	move := moveFolder(f.Dirs, moved)
-	without := move
-	if _, err := os.Stat(f.Record()); err == nil && errors.Is(why, errEtcdBeside) { // the move alone would be a reset
-		without = "rm " + shellPath(f.Record()) + " && " + move
-	}
+	without, moved := moveEtcdFiles(f.Dirs)
 	if errors.Is(why, datadir.NoDatabase) || errors.Is(why, interchange.ErrBadFile) {
-		return fmt.Errorf("%w: %s: %w; restore a snapshot into an empty directory; to start without etcd's files, run `%s`", identity.ErrForeign, f.Folder(), why, without)
+		return fmt.Errorf("%w: %s: %w; restore a snapshot into an empty directory; to start without etcd's files, run `%s`", identity.ErrForeign, f.Folder.Files, why, without)
 	}
 	if errors.Is(why, datadir.EtcdRuns) {
-		return fmt.Errorf("%w: %s: %w; stop etcd, then start Holdfast again to get the command that migrates the data", identity.ErrForeign, f.Folder(), why)
+		return fmt.Errorf("%w: %s: %w; stop etcd, then start Holdfast again to get the command that migrates the data", identity.ErrForeign, f.Folder.Files, why)
 	}
 	beside, purpose := errors.Is(why, errEtcdBeside), "to serve that database"
-	if f.HasWAL() { // the command is a restore
+	if f.hasData() { // the command is a restore
 		purpose = "to replace Holdfast's data with etcd's database (Holdfast's data is set aside, revisions jump, and history is compacted)"
 	}
-	lossy := datadir.ReadBacklog(f.Database(), f.WAL).Lossy()
+	lossy := datadir.ReadBacklog(f.Database(), f.Folder.WAL).Lossy()
 	if lossy {
 		purpose += " without any acknowledged writes that are only in etcd's WAL"
 	}
-	serve := fmt.Sprintf("%s, stop all members, the leader last, give each the leader's copy, and run `%s`", purpose, f.migration(moved, beside, lossy))
-	if beside && f.HasWAL() {
+	serve := fmt.Sprintf("%s, stop all members, the leader last, give each the leader's copy, and run `%s`", purpose, f.migration(without, moved, beside, lossy))
+	if beside && f.hasData() {
 		return fmt.Errorf("%w: %s: %w; to keep Holdfast's data, run `%s`; %s", identity.ErrForeign, f.Database(), why, without, serve)
 	}
 	return fmt.Errorf("%w: %s: %w; %s; to start without that database, run `%s`", identity.ErrForeign, f.Database(), why, serve, without)
@@ -131,19 +102,22 @@ func (f memberFolder) newerEtcd(revision int64) string {
 	return ""
 }
 
-// migration returns the commands that load etcd's database and move its folder.
-func (f memberFolder) migration(moved string, beside, lossy bool) string {
+// hasData reports whether either layout has a WAL.
+func (f memberFolder) hasData() bool { return f.HasWAL(f.Older.WAL) || f.HasWAL(f.Folder.WAL) }
+
+// migration returns the commands that load etcd's database. move is the command that makes moved the database's path.
+func (f memberFolder) migration(move, moved string, beside, lossy bool) string {
 	load := installation{command: importCommand, file: f.Database(), set: f.set, options: ImportOptions{Unchecked: true, AllowMissingWrites: lossy}}
 	if !beside {
 		load.set = f.withEtcdMembers()
 	}
-	if f.HasWAL() {
+	if f.hasData() {
 		load.command = restoreCommand
-	} else if !beside { // the folder stays until the import has succeeded, so no restart finds an empty directory
-		return load.commandLine() + " && " + moveBesideWAL(f.Dirs, moved)
+	} else if !beside {
+		return load.commandLine()
 	}
-	load.file = filepath.Join(moved, "snap", "db")
-	return moveFolder(f.Dirs, moved) + " && " + load.commandLine()
+	load.file, load.options.AllowMissingWrites = moved, lossy || f.SharesFolder() // etcd's WAL then stays behind
+	return move + " && " + load.commandLine()
 }
 
 // withEtcdMembers returns the settings with the cluster that etcd's database lists. etcd ignores
@@ -166,54 +140,38 @@ func (f memberFolder) withEtcdMembers() *settings.Settings {
 	return &set
 }
 
-// moveFolder returns the command that moves etcd's files away, so that etcd's database becomes snap/db in the directory to.
-func moveFolder(d datadir.Dirs, to string) string {
-	if d.HasWAL() {
-		return moveBesideWAL(d, to)
+// moveEtcdFiles returns the command that moves etcd's database out of the member's way, and the database's new path.
+func moveEtcdFiles(d datadir.Dirs) (command, database string) {
+	if d.SharesFolder() {
+		to := d.FreeName(d.Folder.Files, "etcd-")
+		return moveCommand(filepath.Dir(d.Database()), []string{"db"}, to), filepath.Join(to, "db")
 	}
-	return "mv " + shellPath(d.Folder()) + " " + shellPath(to)
-}
-
-// moveBesideWAL is moveFolder for a member that has a WAL when the command runs. That WAL must stay.
-func moveBesideWAL(d datadir.Dirs, to string) string {
-	if d.WALInFolder() {
-		return "mkdir " + shellPath(to) + " && mv " + shellPath(filepath.Dir(d.Database())) + " " + shellPath(filepath.Join(to, "snap"))
+	to := d.FreeName(d.Data, "etcd-member-")
+	command = "mv " + shellPath(d.Folder.Files) + " " + shellPath(to)
+	if _, err := os.Stat(d.Record()); err == nil { // the move alone would be a reset
+		command = "rm " + shellPath(d.Record()) + " && " + command
 	}
-	return "mv " + shellPath(d.Folder()) + " " + shellPath(to)
-}
-
-// freeEtcdFolder returns an unused name for etcd's folder: mv would nest it in an existing directory.
-func freeEtcdFolder(dir string) string {
-	for n := 1; ; n++ {
-		name := filepath.Join(dir, fmt.Sprintf("etcd-member-%d", n))
-		if _, err := os.Lstat(name); err != nil {
-			return name
-		}
-	}
-}
-
-func (d DataDirs) folder(fs disk.FS) datadir.Dirs {
-	return datadir.Dirs{FS: fs, Data: d.Data, WAL: d.log()}
+	return command, filepath.Join(to, "snap", "db")
 }
 
 // FolderNotice returns a sentence if the folder "member" keeps the next start from simply using the
-// directories: the start would reset the member, import etcd's database, or be refused. Otherwise
+// data: the start would reset the member, import a database, or be refused. Otherwise
 // FolderNotice returns "". It changes nothing, and works while the member runs.
 func (d DataDirs) FolderNotice() (string, error) {
-	f := d.folder(disk.ReadOnly{})
+	f := d.at(disk.ReadOnly{})
 	state, err := f.Examine()
 	switch {
 	case err != nil:
 		return "", err
 	case state == datadir.Removed:
-		return fmt.Sprintf("%s was removed, so the next start resets the member and sets its data aside; to keep the data, run `rm %s`", shellPath(f.Folder()), shellPath(f.Record())), nil
+		return fmt.Sprintf("%s was removed, so the next start resets the member and sets its data aside; to keep the data, run `rm %s`", shellPath(f.Folder.Files), shellPath(f.Record())), nil
 	case state == datadir.EtcdOnly:
 		_, why := f.ReadRestore()
 		if why == nil {
 			return fmt.Sprintf("the next start imports %s, which etcdutl restored, and sets any other data aside", shellPath(f.Database())), nil
 		}
 		return etcdNotice(f, why), nil
-	case state == datadir.MovedIn:
+	case state == datadir.Seeded:
 		if _, err := readSeed(f); err != nil {
 			return "the next start will be refused: " + err.Error(), nil
 		}
@@ -229,5 +187,5 @@ func (d DataDirs) FolderNotice() (string, error) {
 }
 
 func etcdNotice(d datadir.Dirs, why error) string {
-	return fmt.Sprintf("the next start will be refused with a list of commands to choose from: %s holds etcd's files: %v", shellPath(d.Folder()), why)
+	return fmt.Sprintf("the next start will be refused with a list of commands to choose from: %s holds etcd's files: %v", shellPath(d.Folder.Files), why)
 }

@@ -12,24 +12,24 @@ import (
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// DataDirs names where the data of a member lies that isn't running.
+// DataDirs names the data of a member that isn't running, as the member's flags do.
 type DataDirs struct {
-	Data string
-	Log  string // "" means Data
+	Data string // --data-dir
+	Log  string // --wal-dir, or ""
 }
 
-func (d DataDirs) list() []string {
-	if d.Log == "" || d.Log == d.Data {
-		return []string{d.Data}
-	}
-	return []string{d.Data, d.Log}
-}
+func (d DataDirs) at(fs disk.FS) datadir.Dirs { return datadir.At(fs, d.Data, d.Log) }
 
-func (d DataDirs) log() string { return d.list()[len(d.list())-1] }
+// Place returns the directories that have the member's files. During a move, the directories have only a part of the files.
+func (d DataDirs) Place() datadir.Place {
+	place, _ := d.at(disk.ReadOnly{}).Find()
+	return place
+}
 
 // Recovery is what a member's disk still tells, and what Recover made of it. Ids are
 // hexadecimal, as etcdctl prints them.
@@ -70,8 +70,8 @@ var ErrLoss = errors.New("this disk lacks acknowledged data")
 // PlanRecovery reads a member's disk and changes nothing, save that it completes a Recover
 // that was interrupted.
 func PlanRecovery(d DataDirs) (r Recovery, err error) {
-	err = d.locked(func(fs disk.FS) error {
-		_, r, err = d.salvage(fs)
+	err = d.locked(func(fs disk.FS, p datadir.Place) error {
+		_, r, err = salvage(fs, p)
 		return err
 	})
 	return r, err
@@ -89,28 +89,28 @@ type RecoverOptions struct {
 // of the old one join it once they start without data. Until all of the new data is on the
 // disk the old one stays as it is; then it is set aside.
 func Recover(d DataDirs, o RecoverOptions) (r Recovery, err error) {
-	err = d.locked(func(fs disk.FS) error {
-		earlier := max(d.storedFloor(fs), d.setAsideRevision(fs))
+	err = d.locked(func(fs disk.FS, p datadir.Place) error {
+		earlier := max(storedFloor(fs, p), setAsideRevision(fs, p))
 		var found *replica.Salvaged
-		if found, r, err = d.salvage(fs); err != nil {
+		if found, r, err = salvage(fs, p); err != nil {
 			return err
 		}
 		if len(r.Missing) > 0 && !o.AcceptLoss {
 			return disk.AfterReadErrors(r.ReadErrors, fmt.Errorf("%w: %s", ErrLoss, strings.Join(r.Missing, "; ")))
 		}
-		if err := recovery.DropPrepared(fs, d.list()...); err != nil {
+		if err := recovery.DropPrepared(fs, p.List()...); err != nil {
 			return err
 		}
 		c := replica.DefaultConfig()
 		c.FS, c.Rand, c.Lineages = fs, machine.NewRand(), true
-		c.Dir, c.LogDir, c.Cluster = recovery.Prepared(d.Data), recovery.Prepared(d.log()), c.Rand.Uint64()|1
+		c.Dir, c.LogDir, c.Cluster = recovery.Prepared(p.Files), recovery.Prepared(p.WAL), c.Rand.Uint64()|1
 		floor := floorAbove(max(earlier, found.Revision), time.Now())
 		c.Initial.Lineage.RevisionFloor = uint64(floor)
 		if err := found.Begin(c, cmp.Or(int64(o.RaiseRevision), recoveryRaise(found.Revision))); err != nil {
-			return errors.Join(err, recovery.DropPrepared(fs, d.list()...)) // the disk may be full
+			return errors.Join(err, recovery.DropPrepared(fs, p.List()...)) // the disk may be full
 		}
 		r.NewCluster, r.NewRevision, r.RevisionMin = settings.Hex(c.Cluster), found.Revision, max(found.Revision, floor)
-		r.OldData, err = d.replace(fs, recovery.Replace)
+		r.OldData, err = d.replace(fs, p, recovery.Replace)
 		return err
 	})
 	return r, err
@@ -119,71 +119,64 @@ func Recover(d DataDirs, o RecoverOptions) (r Recovery, err error) {
 // SetDataAside empties a member's directories, so that it joins its cluster anew. It
 // returns where the old data is.
 func SetDataAside(d DataDirs) (old []string, err error) {
-	err = d.locked(func(fs disk.FS) error {
-		if err := recovery.DropPrepared(fs, d.list()...); err != nil {
+	err = d.locked(func(fs disk.FS, p datadir.Place) error {
+		if err := recovery.DropPrepared(fs, p.List()...); err != nil {
 			return err
 		}
-		old, err = d.replace(fs, recovery.SetAside)
+		old, err = d.replace(fs, p, recovery.SetAside)
 		return err
 	})
 	return old, err
 }
 
-// replace runs recovery.Replace or recovery.SetAside. The operator's command overrides a removal of the
-// member folder, also if a crash interrupts the command.
-func (d DataDirs) replace(fs disk.FS, move func(disk.FS, ...string) ([]string, error)) (old []string, err error) {
-	folder := d.folder(fs)
-	if err := folder.Mark(0); err != nil {
-		return nil, errors.Join(err, recovery.DropPrepared(fs, d.list()...))
+// replace runs recovery.Replace or recovery.SetAside. The operator's command overrides a reset or a restore that is
+// pending in the older layout, also if a crash interrupts the command.
+func (d DataDirs) replace(fs disk.FS, p datadir.Place, move func(disk.FS, ...string) ([]string, error)) (old []string, err error) {
+	if err := d.at(fs).CancelPending(); err != nil {
+		return nil, errors.Join(err, recovery.DropPrepared(fs, p.List()...))
 	}
-	if old, err = move(fs, d.list()...); err != nil {
-		return old, err
-	}
-	return old, folder.Mark(0)
+	return move(fs, p.List()...)
 }
 
 // locked runs f while no member can open the directories, after completing what an earlier
 // call was interrupted in.
-func (d DataDirs) locked(f func(disk.FS) error) error {
+func (d DataDirs) locked(f func(disk.FS, datadir.Place) error) error {
 	fs := disk.OS{}
-	exists, err := wal.Exists(fs, d.log())
-	if err == nil && !exists {
-		exists, err = recovery.Interrupted(fs, d.Data)
+	p, err := d.at(fs).Find()
+	if err != nil {
+		return err
 	}
-	if err == nil && !exists && (d.Log == "" || d.disagreement(fs) == nil) { // the explicit flag confirms that the WAL is lost
-		err = fmt.Errorf("%w: %s; if the member uses --wal-dir, pass that flag here too", wal.ErrNew, d.log())
+	exists, err := holdsMember(fs, p)
+	if err == nil && !exists && (d.Log == "" || disagreement(fs, p) == nil) { // the explicit flag confirms that the WAL is lost
+		err = fmt.Errorf("%w: %s; if the member uses --wal-dir, pass that flag here too", wal.ErrNew, cmp.Or(d.Log, d.Data))
+	}
+	if err == nil {
+		err = fs.MkdirAll(p.WAL)
 	}
 	if err != nil {
 		return err
 	}
-	lock, err := wal.Lock(fs, d.log())
+	err = p.Locked(fs, func() error { return f(fs, p) })
 	if errors.Is(err, disk.ErrLocked) {
 		return fmt.Errorf("stop the member first: %w", err)
 	}
-	if err != nil {
-		return err
-	}
-	err = recovery.CompleteReplacement(fs, d.list()...)
-	if err == nil {
-		err = f(fs)
-	}
-	return errors.Join(err, lock.Close())
+	return err
 }
 
-func (d DataDirs) salvage(fs disk.FS) (*replica.Salvaged, Recovery, error) {
-	found, r, err := readSalvaged(fs, func(fs disk.FS) (*replica.Salvaged, error) { return replica.Salvage(fs, d.Data, d.log()) })
+func salvage(fs disk.FS, p datadir.Place) (*replica.Salvaged, Recovery, error) {
+	found, r, err := readSalvaged(fs, func(fs disk.FS) (*replica.Salvaged, error) { return replica.Salvage(fs, p.Files, p.WAL) })
 	if err != nil {
 		return nil, r, err
 	}
-	if files := d.disagreement(fs); files != nil {
+	if files := disagreement(fs, p); files != nil {
 		r.LaterStart, r.Missing = files.Reason, append(r.Missing, writesOfOtherFiles)
 	}
 	return found, r, nil
 }
 
 // disagreement returns the verdict that would stop a start on these directories, or nil.
-func (d DataDirs) disagreement(fs disk.FS) (files *recovery.Disagreement) {
-	errors.As(recovery.CheckFiles(fs, d.Data, d.log()), &files)
+func disagreement(fs disk.FS, p datadir.Place) (files *recovery.Disagreement) {
+	errors.As(recovery.CheckFiles(fs, p.Files, p.WAL), &files)
 	return files
 }
 

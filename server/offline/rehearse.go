@@ -2,11 +2,9 @@ package offline
 
 import (
 	"cmp"
-	"errors"
 	"os"
 	"path/filepath"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 	"github.com/holdfast-db/holdfast/server/settings"
@@ -23,7 +21,7 @@ func RehearseImport(cfg settings.Config, file string, o ImportOptions) (got Impo
 	if err != nil {
 		return got, err
 	}
-	backlog, database := datadir.ReadBacklog(file, in.set.WALDir), file
+	backlog, database := datadir.ReadBacklog(file, in.set.WALFlag), file
 	readable, checksum := interchange.Readable(file, o.Unchecked)
 	if o.Point != nil || !readable {
 		scratch, err := os.MkdirTemp(o.TempDir, "holdfast-import-")
@@ -51,19 +49,11 @@ func RehearseImport(cfg settings.Config, file string, o ImportOptions) (got Impo
 
 // checkDirectories makes the checks of an import that concern existing data, without the lock.
 func (in *installation) checkDirectories() error {
-	if _, err := in.fs.List(in.set.DataDir); errors.Is(err, disk.ErrNotExist) {
-		return in.checkEmpty() // for a separate WAL directory
-	}
 	if err := in.checkFolder(); err != nil {
 		return err
 	}
-	if in.set.WALDir == in.set.DataDir {
-		if err := in.checkNoSeparateWAL(); err != nil {
-			return err
-		}
-	}
-	if repeated, err := hasInstallMarker(in.fs, in.set.DataDir); repeated || err != nil {
-		return err
+	if repeated, _ := hasInstallMarker(in.fs, in.place.Files); repeated { // the directory may be missing
+		return nil
 	}
 	return in.checkEmpty()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -60,20 +61,20 @@ func recoveryRaise(revision int64) int64 {
 }
 
 // setAsideRevision returns the highest revision that a member's set-aside data shows, or 0.
-func (d DataDirs) setAsideRevision(fs disk.FS) (highest int64) {
-	copies, _ := setaside.List(d.Data, d.Log) // unreadable data shows no revision
+func setAsideRevision(fs disk.FS, p datadir.Place) (highest int64) {
+	copies, _ := setaside.List(p.Files, p.WAL) // unreadable data shows no revision
 	for _, c := range copies {
-		dirs := DataDirs{Data: filepath.Join(d.Data, c.Name), Log: filepath.Join(d.log(), c.Name)}
-		highest = max(highest, dirs.dataRevision(fs), dirs.storedFloor(fs))
+		old := datadir.Place{Files: filepath.Join(p.Files, c.Name), WAL: filepath.Join(p.WAL, c.Name)}
+		highest = max(highest, dataRevision(fs, old), storedFloor(fs, old))
 	}
 	return highest
 }
 
 // dataRevision ignores errors, because damaged data must not prevent a restore.
-func (d DataDirs) dataRevision(fs disk.FS) int64 {
-	found, err := replica.Salvage(fs, d.Data, d.log())
+func dataRevision(fs disk.FS, p datadir.Place) int64 {
+	found, err := replica.Salvage(fs, p.Files, p.WAL)
 	if err != nil {
-		found, err = replica.SalvageSnapshot(fs, d.Data)
+		found, err = replica.SalvageSnapshot(fs, p.Files)
 	}
 	if err != nil {
 		return 0
@@ -83,7 +84,7 @@ func (d DataDirs) dataRevision(fs disk.FS) int64 {
 
 // storedFloor returns the floor of an earlier restore. The floor exceeds the data's revision if
 // the member has not started since, or if the entry that raised the revision is damaged.
-func (d DataDirs) storedFloor(fs disk.FS) int64 {
-	config, _ := wal.LastKnown(fs, d.log())
+func storedFloor(fs disk.FS, p datadir.Place) int64 {
+	config, _ := wal.LastKnown(fs, p.WAL)
 	return int64(config.Lineage.RevisionFloor)
 }

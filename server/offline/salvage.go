@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
@@ -50,10 +51,14 @@ func Salvage(d DataDirs, o SalvageOptions) (SalvageResult, error) {
 
 func (d DataDirs) readIntact(withoutLog bool) (found *replica.Salvaged, r Recovery, err error) {
 	if withoutLog {
-		return readSalvaged(disk.ReadOnly{}, func(fs disk.FS) (*replica.Salvaged, error) { return replica.SalvageSnapshot(fs, d.Data) })
+		p, err := d.at(disk.ReadOnly{}).Find()
+		if err != nil {
+			return nil, r, err
+		}
+		return readSalvaged(disk.ReadOnly{}, func(fs disk.FS) (*replica.Salvaged, error) { return replica.SalvageSnapshot(fs, p.Files) })
 	}
-	err = d.lockedForReading(func(fs disk.FS) error {
-		found, r, err = d.salvage(fs)
+	err = d.lockedForReading(func(fs disk.FS, p datadir.Place) error {
+		found, r, err = salvage(fs, p)
 		return err
 	})
 	return found, r, err
@@ -76,7 +81,7 @@ func (d DataDirs) checkOutside(file string) error {
 	if err != nil {
 		return err
 	}
-	for _, dir := range d.list() {
+	for _, dir := range append(d.Place().List(), d.Data) {
 		inside, err := filepath.Abs(dir)
 		if err != nil {
 			return err

@@ -20,7 +20,7 @@ type Config struct {
 	// DataDir holds everything durable; "" means "NAME.etcd" in the working
 	// directory, as with etcd.
 	DataDir string
-	// WALDir is the directory of the log; "" means DataDir.
+	// WALDir is the directory of the log; "" means DataDir/member/wal.
 	WALDir string
 	// OtherDataDirs are other directories that may contain the member's data. Start refuses to create a new member if
 	// one of them does.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,9 @@ import (
 // once the member runs.
 type Settings struct {
 	Config
+	// MemberDir has the member's files, apart from the WAL. WALFlag is the Config's WALDir as it was given.
+	MemberDir, WALFlag string
+
 	ListenClient, AdvertiseClient, ListenPeer, AdvertisePeer []*url.URL
 	ListenHTTP, ListenMetrics                                []*url.URL // may be empty
 
@@ -80,8 +84,9 @@ func Check(c Config) (*Settings, error) {
 	if s.DataDir == "" {
 		s.DataDir = DefaultDataDir(c.Name)
 	}
+	s.MemberDir, s.WALFlag = path.Join(s.DataDir, "member"), s.WALDir
 	if s.WALDir == "" {
-		s.WALDir = s.DataDir
+		s.WALDir = path.Join(s.MemberDir, "wal")
 	}
 	return s, nil
 }

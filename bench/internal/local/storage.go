@@ -199,7 +199,7 @@ func (r *churning) warmUp(ctx context.Context) error {
 
 // segmentFiles returns the number of Holdfast's WAL files, spare segments included.
 func (c *Cluster) segmentFiles() (files int) {
-	entries, _ := os.ReadDir(c.Members[0].DataDir) // awaitCycle reports an unreadable directory
+	entries, _ := os.ReadDir(c.Members[0].WALDir()) // awaitCycle reports an unreadable directory
 	for _, entry := range entries {
 		if wal.IsName(entry.Name()) {
 			files++
@@ -236,7 +236,11 @@ func (r *churning) awaitCycle(ctx context.Context, most int64, done int) (ended 
 // newestSnapshot returns the name and size of the member's newest complete snapshot, if it has one. snapshots is false
 // for a server without Holdfast's snapshot directory.
 func (c *Cluster) newestSnapshot() (name string, size int64, snapshots bool) {
-	entries, err := os.ReadDir(filepath.Join(c.Members[0].DataDir, "snap"))
+	dir := filepath.Join(c.Members[0].FilesDir(), "snap")
+	if _, err := os.Stat(filepath.Join(dir, "db")); err == nil {
+		return "", 0, false // etcd's snapshots don't hold its keys
+	}
+	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil && strings.HasSuffix(entry.Name(), ".snap") {
 			name, size = entry.Name(), info.Size()

@@ -21,16 +21,18 @@ const (
 	freeMin      = 1 << 30               // a few segments of the log and a snapshot
 )
 
-// forbidden names a file of a directory that this user may not open, "" if there is none.
-func forbidden(dir string) string {
-	entries, _ := os.ReadDir(dir) // timeWrites has the reason, if there are none
-	for _, e := range entries {
-		f, err := os.Open(filepath.Join(dir, e.Name()))
-		if errors.Is(err, os.ErrPermission) {
-			return filepath.Join(dir, e.Name())
-		}
-		if err == nil {
-			f.Close()
+// forbidden names a file in one of the directories that this user may not open, "" if there is none.
+func forbidden(dirs ...string) string {
+	for _, dir := range dirs {
+		entries, _ := os.ReadDir(dir) // timeWrites has the reason, if there are none
+		for _, e := range entries {
+			f, err := os.Open(filepath.Join(dir, e.Name()))
+			if errors.Is(err, os.ErrPermission) {
+				return filepath.Join(dir, e.Name())
+			}
+			if err == nil {
+				f.Close()
+			}
 		}
 	}
 	return ""
@@ -53,7 +55,7 @@ func (d *doctor) checkDisk() {
 	if free, ok := platform.FreeBytes(dir); ok && free < freeMin && free > 0 {
 		d.add(levelWarning, "disk", fmt.Sprintf("%s free in %s", cli.BytesText(free), dir), "free some space: on a full disk the member refuses writes")
 	}
-	if file := forbidden(dir); file != "" {
+	if file := forbidden(append(d.dirs().Place().List(), dir)...); file != "" {
 		d.add(levelProblem, "disk", "this user cannot read "+file, "run doctor as the member's user. If you already do, the member can't start: chown -R USER "+cli.Quoted(dir))
 	}
 	switch slow, err := timeWrites(dir); {

@@ -32,7 +32,7 @@ func (d *doctor) checkRecovery() {
 }
 
 func (d *doctor) checkMemberFolder() {
-	notice, _ := offline.DataDirs{Data: d.dataDir(), Log: d.config.WALDir}.FolderNotice() // checkDisk reports an unreadable directory
+	notice, _ := d.dirs().FolderNotice() // checkDisk reports an unreadable directory
 	if notice != "" {
 		d.add(levelWarning, "disk", notice, "make sure that this is intended before you start the member")
 	}
@@ -41,13 +41,17 @@ func (d *doctor) checkMemberFolder() {
 // checksLocally reports whether checkRecovery covers a condition that this member reports itself.
 func (d *doctor) checksLocally(code reason.Code) bool {
 	if code == reason.SetAsideData {
-		copies, _ := setaside.List(d.dataDir(), d.config.WALDir) // checkSetAside reports the error
+		copies, _ := setaside.List(d.dirs().Place().Files, d.config.WALDir) // checkSetAside reports the error
 		return len(copies) > 0
 	}
 	return code == reason.ForceFlagIgnored && d.config.ForceNewCluster
 }
 
-func (d *doctor) walDir() string { return cmp.Or(d.config.WALDir, d.dataDir()) }
+func (d *doctor) dirs() offline.DataDirs {
+	return offline.DataDirs{Data: d.dataDir(), Log: d.config.WALDir}
+}
+
+func (d *doctor) walDir() string { return d.dirs().Place().WAL }
 
 // knownMembers returns the cluster's member list, or else the last configuration on this member's disk.
 func (d *doctor) knownMembers() (members []*pb.Member) {
@@ -114,14 +118,14 @@ func (d *doctor) checkInitialCluster(members []*pb.Member) {
 }
 
 func (d *doctor) checkSetAside() {
-	dataDir, walDir := d.dataDir(), d.config.WALDir
-	copies, err := setaside.List(dataDir, walDir)
+	dataDir, files, walDir := d.dataDir(), d.dirs().Place().Files, d.config.WALDir
+	copies, err := setaside.List(files, walDir)
 	if err != nil {
 		d.add(levelWarning, "set-aside", err.Error(), "run doctor as the member's user")
 	}
 	for _, c := range copies {
 		found := fmt.Sprintf("%s of old data in %s", cli.BytesText(c.Bytes), strings.Join(c.Paths, " and "))
-		check, salvage := advice.ReadSetAside(dataDir, walDir, c.Name, setaside.HasWAL)
+		check, salvage := advice.ReadSetAside(files, walDir, c.Name, setaside.HasWAL)
 		read := check + " shows"
 		if check == "" {
 			read = salvage + " saves"

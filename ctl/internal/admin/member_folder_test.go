@@ -12,13 +12,13 @@ import (
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
-func TestCheckAndDoctorAnnounceReset(t *testing.T) {
+func TestCheckAndDoctorAnnounceRefusal(t *testing.T) {
 	dir := t.TempDir()
-	address := servertest.Start(t, 1).Addr(0)
-	succeeds(t, "import", program.SnapshotWithKey(t, address, "v"), "--data-dir", dir)
-	for _, removed := range []bool{false, true} {
-		if removed {
-			if err := os.RemoveAll(filepath.Join(dir, "member")); err != nil {
+	file := program.SnapshotWithKey(t, servertest.Start(t, 1).Addr(0), "v")
+	succeeds(t, "import", file, "--data-dir", dir)
+	for _, refused := range []bool{false, true} {
+		if refused { // as by a script that restores etcd's database in place
+			if err := os.Rename(file, filepath.Join(dir, "member", "snap", "db")); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -26,8 +26,8 @@ func TestCheckAndDoctorAnnounceReset(t *testing.T) {
 		d := &doctor{config: server.Config{DataDir: dir}, out: &cli.Printer{W: &findings}}
 		d.checkRecovery()
 		for _, out := range []string{findings.String(), succeeds(t, "check", dir), succeeds(t, "check", dir, "-o", "json")} {
-			if strings.Contains(out, "the next start resets the member") != removed {
-				t.Errorf("folder removed: %t\n%s", removed, out)
+			if strings.Contains(out, "the next start will be refused") != refused {
+				t.Errorf("etcd's database is in the folder: %t\n%s", refused, out)
 			}
 		}
 	}

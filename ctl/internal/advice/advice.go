@@ -123,13 +123,13 @@ func DirArgs(data, wal, name string) string {
 	return words
 }
 
-// ReadSetAside returns the commands that inspect and save the named set-aside data. check is empty if the data has no WAL.
+// ReadSetAside returns the commands that inspect and save the named set-aside data, which is in the directory data. check is empty if the data has no WAL.
 func ReadSetAside(data, wal, name string, hasWAL func(dir string) bool) (check, salvage string) {
 	if wal != "" && !hasWAL(filepath.Join(wal, name)) {
 		wal = ""
 	}
 	dirs := DirArgs(data, wal, name)
-	if wal == "" && !hasWAL(filepath.Join(data, name)) {
+	if wal == "" && !hasWAL(filepath.Join(data, name)) && !hasWAL(filepath.Join(data, "wal", name)) {
 		return "", "holdfast salvage " + dirs + " FILE --without-log"
 	}
 	return "holdfast check " + dirs, "holdfast salvage " + dirs + " FILE"

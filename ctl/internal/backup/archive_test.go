@@ -344,7 +344,7 @@ func TestStaleArchiveIsReported(t *testing.T) {
 	f.stop()
 	f.put(0, "k", "newer")
 	f.Stop(0)
-	old := filepath.Join(f.Config(0).DataDir, "before-recovery", "1")
+	old := filepath.Join(f.Config(0).DataDir, "member", "before-recovery", "1")
 	program.ExpectStderr(t, f.restoreCommand(), "ends at revision 2", "reaches revision 3", "restore newer.db instead", "holdfast salvage "+cli.Quoted(old))
 	expectRun(t, "salvage "+old+" "+filepath.Join(t.TempDir(), "newer.db"), 0, "revision 3")
 	expectRun(t, "archive verify --max-age 0s "+f.dir, cli.ExitUsage, "omit the flag")

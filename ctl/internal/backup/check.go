@@ -30,7 +30,7 @@ func newCheck() *cobra.Command {
 reports which member owns the data, the last revision, any damage, whether the member can
 start, and the next step. It modifies nothing and works on a read-only mount.
 
-DIR is the member's data directory, or set-aside data such as DIR/set-aside/1, which can be
+DIR is the member's data directory, or set-aside data such as DIR/member/set-aside/1, which can be
 read while the member runs. The exit code is 65 if anything is damaged, even if the member
 can repair the damage. It is 74 if data can't be read because of I/O errors; such data may
 be intact, so check the disk first.`,

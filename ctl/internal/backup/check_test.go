@@ -35,9 +35,9 @@ func TestReadErrorsComeFirst(t *testing.T) {
 		expectRun(t, "put a 1 --endpoints "+cluster.Addr(0), 0)
 		cluster.Stop(0)
 	}
-	for _, pattern := range []string{"*.wal", "snap/*.snap"} {
+	for _, pattern := range []string{"wal/*.wal", "snap/*.snap"} {
 		t.Run(pattern, func(t *testing.T) {
-			files, _ := filepath.Glob(filepath.Join(dir, pattern))
+			files, _ := filepath.Glob(filepath.Join(dir, "member", pattern))
 			for _, file := range files {
 				makeUnreadable(t, file)
 			}

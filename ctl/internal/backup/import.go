@@ -13,11 +13,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
-func newImport() *cobra.Command { return newImportWith(offline.ImportOptions{}) }
-
-// newImportWith takes the flags of "etcdutl snapshot restore", which complete the options.
-func newImportWith(options offline.ImportOptions) *cobra.Command {
-	f := snapshotFlags{options: options}
+// newImport takes the flags of "etcdutl snapshot restore".
+func newImport() *cobra.Command {
+	var f snapshotFlags
 	var markCompacted, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "import FILE [flags of serve]",

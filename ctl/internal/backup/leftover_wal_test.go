@@ -23,7 +23,7 @@ type leftoverWAL struct {
 func newLeftoverWAL(t *testing.T) leftoverWAL {
 	m := leftoverWAL{t, filepath.Join(t.TempDir(), "data"), t.TempDir()}
 	m.put("before", "")
-	for _, file := range append(must(filepath.Glob(filepath.Join(m.data, "*.wal"))), filepath.Join(m.data, "super")) {
+	for _, file := range append(must(filepath.Glob(filepath.Join(m.data, "member/wal/*.wal"))), filepath.Join(m.data, "member/wal/super")) {
 		must(0, os.WriteFile(filepath.Join(m.wal, filepath.Base(file)), must(os.ReadFile(file)), 0o600))
 	}
 	m.put("after", m.wal)
@@ -38,12 +38,17 @@ func (m leftoverWAL) put(key, walDir string) {
 
 // setPlace leaves only the record of releases 0.9 and 0.10, and changes its WAL directory. Release 0.9 records none.
 func (m leftoverWAL) setPlace(place string) {
-	for _, note := range must(filepath.Glob(filepath.Join(m.data, "start-*.json"))) {
-		must(0, os.Remove(note))
+	var record struct {
+		Incarnation uint64 `json:"incarnation"`
+		Boot        uint64 `json:"boot"`
+		WALDir      string `json:"wal_dir"`
 	}
-	file, record := filepath.Join(m.data, "member.json"), map[string]json.RawMessage{}
+	file := filepath.Join(m.data, "member", "member.json")
+	for _, note := range must(filepath.Glob(filepath.Join(m.data, "member", "start-*.json"))) {
+		must(0, os.Rename(note, file))
+	}
 	must(0, json.Unmarshal(must(os.ReadFile(file)), &record))
-	record["wal_dir"] = must(json.Marshal(place))
+	record.WALDir = place
 	must(0, os.WriteFile(file, must(json.Marshal(record)), 0o600))
 }
 

@@ -38,7 +38,8 @@ Stop all members. Then, with DIR as each member's data directory:
     disk doesn't list, as after --force-new-cluster, first needs holdfast member add.
 
 The recovered cluster has a new ID and a much higher revision, which makes clients restart
-their watches and reload their caches. The old data is kept in DIR/before-recovery.`,
+their watches and reload their caches. The old data is kept in DIR/member; see
+holdfast set-aside.`,
 		Example: `  holdfast recover --plan /var/lib/holdfast
   holdfast recover /var/lib/holdfast`,
 		Args: cli.ExactArgs(1),
@@ -130,7 +131,7 @@ func setDataAside(p *cli.Printer, dirs offline.DataDirs) error {
 
 // moveBack is what puts the old data back after the new one was set aside.
 func moveBack(dirs offline.DataDirs, old []string) string {
-	to := []string{dirs.Data, dirs.Log}
+	to := dirs.Place().List()
 	commands := ""
 	for i, from := range old {
 		commands += fmt.Sprintf("\n  mv %s/* %s/", cli.Quoted(from), cli.Quoted(to[i]))

@@ -36,7 +36,8 @@ If a quorum of members still has its data, no restore is needed: start the other
 they rejoin automatically.
 
 The restored cluster has a new lineage and a much higher revision, which makes clients restart
-their watches and reload their caches. The old data is kept in DATA-DIR/before-recovery.
+their watches and reload their caches. The old data is kept in DATA-DIR/member; see
+holdfast set-aside.
 
 The new revision exceeds a reading of the clock and the revisions in the members' earlier data.
 If that data is lost and clients may have seen higher revisions, pass the same --bump-revision

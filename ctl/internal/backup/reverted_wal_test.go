@@ -41,10 +41,10 @@ func revertWAL(t *testing.T, members int) memberDirs {
 	cluster.Restart(0)
 	poll.Until(t, "a snapshot", func() bool {
 		_, _ = cluster.Client(0).Put(t.Context(), "later", strings.Repeat("v", 400<<10)) // fails during an election
-		return len(must(filepath.Glob(filepath.Join(first.data, "snap", "*.snap")))) > 0
+		return len(must(filepath.Glob(filepath.Join(first.data, "member", "snap", "*.snap")))) > 0
 	})
 	cluster.Stop(0)
-	must(0, os.Remove(must(filepath.Glob(filepath.Join(first.data, "start-*.json")))[0]))
+	must(0, os.Remove(must(filepath.Glob(filepath.Join(first.data, "member", "start-*.json")))[0]))
 	return memberDirs{first.data, older}
 }
 
@@ -68,9 +68,9 @@ func TestPeerWithSnapshotAheadOfWAL(t *testing.T) {
 
 func TestAdviceForSetAsideSnapshot(t *testing.T) {
 	dirs := revertWAL(t, 1)
-	aside := filepath.Join(dirs.data, "set-aside", "1") // where a member with peers moves a snapshot of another history
+	aside := filepath.Join(dirs.data, "member", "set-aside", "1") // where a member with peers moves a snapshot of another history
 	must(0, os.MkdirAll(aside, 0o700))
-	must(0, os.Rename(filepath.Join(dirs.data, "snap"), filepath.Join(aside, "snap")))
+	must(0, os.Rename(filepath.Join(dirs.data, "member", "snap"), filepath.Join(aside, "snap")))
 	cluster := servertest.Start(t, 1, func(c *server.Config) { c.DataDir, c.WALDir = dirs.data, dirs.wal })
 	poll.Until(t, "status to report the snapshot", func() bool {
 		text, _ := program.Run(t, "status", "--endpoints", cluster.Addr(0))
@@ -87,7 +87,7 @@ func TestAdviceForSetAsideSnapshot(t *testing.T) {
 		list,
 		strings.ReplaceAll(doctor, " saves", "\n"),
 		expectRun(t, "check "+dirs.args("set-aside/1"), cli.ExitNo),
-		expectRun(t, "check "+filepath.Join(dirs.data, "set-aside/1"), cli.ExitNo),
+		expectRun(t, "check "+filepath.Join(dirs.data, "member", "set-aside/1"), cli.ExitNo),
 	} {
 		expectRun(t, advised(t, text, "salvage"), 0, " 2 keys")
 	}

@@ -31,7 +31,7 @@ the member runs. In that case, too, pass the member's own --wal-dir.
 The command prints the last revision in FILE and which writes may be missing. Among members
 with the same history, use the most up-to-date one according to "holdfast recover --plan".`,
 		Example: `  holdfast salvage /var/lib/holdfast saved.db
-  holdfast salvage /var/lib/holdfast/set-aside/1 saved.db
+  holdfast salvage /var/lib/holdfast/member/set-aside/1 saved.db
   holdfast import saved.db --data-dir /var/lib/holdfast-new`,
 		Args: outputArgs(2),
 	}

@@ -16,14 +16,15 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/setaside"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-const setAsideHelp = `A member that rejoins its cluster moves its old data to DIR/set-aside/N. "holdfast recover",
-"holdfast restore" and a reset (a start after DIR/member was removed) move old data to
-DIR/before-recovery/N. Such data may be the last copy of acknowledged writes, so it stays
-until you delete it. After the WAL was put back from an older copy, DIR/set-aside/N also
+const setAsideHelp = `A member that rejoins its cluster moves its old data to DIR/member/set-aside/N. "holdfast
+recover" and "holdfast restore" move old data to DIR/member/before-recovery/N. The old WAL gets
+the same name in the WAL's directory. Such data may be the last copy of acknowledged writes, so
+it stays until you delete it. After the WAL was put back from an older copy, set-aside/N also
 receives the later snapshots; only "holdfast salvage --without-log" reads those.
 
 "holdfast check" and "holdfast salvage" read set-aside data. DIR is the member's data
@@ -32,10 +33,10 @@ directory. All of these commands are safe while the member runs.`
 func newSetAside() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set-aside",
-		Short: "List or delete old data from a rejoin, reset, recovery or restore",
+		Short: "List or delete old data from a rejoin, recovery or restore",
 		Long:  setAsideHelp,
 		Example: `  holdfast set-aside list /var/lib/holdfast
-  holdfast salvage /var/lib/holdfast/set-aside/1 saved.db
+  holdfast salvage /var/lib/holdfast/member/set-aside/1 saved.db
   holdfast set-aside delete /var/lib/holdfast set-aside/1`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -49,23 +50,27 @@ type memberDirs struct{ data, wal string }
 
 func (d memberDirs) args(name string) string { return advice.DirArgs(d.data, d.wal, name) }
 
+// files returns the directory that has the member's snapshots and set-aside data.
+func (d memberDirs) files() string { return offline.DataDirs{Data: d.data, Log: d.wal}.Place().Files }
+
 // list returns the set-aside data. A wrong directory is an error, since the list would be
 // empty, or lack the WAL of each copy.
 func (d memberDirs) list() ([]setaside.Copy, error) {
 	if root, name := setaside.Split(d.data); name != "" {
 		return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s is set-aside data: give the data directory %s instead, in which the data is named %s", d.data, root, name))
 	}
-	entries, err := os.ReadDir(d.data)
+	_, err := os.ReadDir(d.data)
 	if err == nil && d.wal != "" {
 		_, err = os.ReadDir(d.wal)
 	}
 	if err != nil {
 		return nil, err
 	}
+	entries, _ := os.ReadDir(offline.DataDirs{Data: d.data}.Place().WAL) // a missing directory has no WAL
 	if d.wal == "" && !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return wal.IsName(e.Name()) || e.Name() == "LOCK" }) {
 		return nil, fmt.Errorf("%s has no WAL: check the path, or add the member's --wal-dir (the same path if the WAL is lost)", d.data)
 	}
-	return setaside.List(d.data, d.wal)
+	return setaside.List(d.files(), d.wal)
 }
 
 // runOnSetAside makes cmd call do with the set-aside data of the directory in its first argument.
@@ -99,7 +104,7 @@ func newSetAsideList() *cobra.Command {
 	}
 	runOnSetAside(cmd, func(out *cli.Printer, dirs memberDirs, copies []setaside.Copy, _ []string) error {
 		name := copies[0].Name
-		check, salvage := advice.ReadSetAside(dirs.data, dirs.wal, name, setaside.HasWAL)
+		check, salvage := advice.ReadSetAside(dirs.files(), dirs.wal, name, setaside.HasWAL)
 		if check != "" {
 			check = "inspect: " + check + "\n"
 		}
@@ -147,7 +152,7 @@ and asks for confirmation; without a terminal it needs --yes.`,
 				return err
 			}
 		}
-		if err := setaside.Delete(dirs.data, dirs.wal, copies); err != nil {
+		if err := setaside.Delete(dirs.files(), dirs.wal, copies); err != nil {
 			return err
 		}
 		return out.Print(copies, "deleted %s:\n%s", cli.BytesText(setaside.TotalBytes(copies)), copiesTable(copies))

@@ -30,7 +30,7 @@ func TestSetAsideData(t *testing.T) {
 		start(t)
 		expectRun(t, "put a 1", 0)
 	})
-	dirs, old := data+" --wal-dir "+log, data+"/before-recovery/1 --wal-dir "+log
+	dirs, old := data+" --wal-dir "+log, data+"/member/before-recovery/1 --wal-dir "+log
 	expectRun(t, "recover "+dirs, 0)
 	address := start(t)
 	expectRun(t, "put b 2", 0)

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
-	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
@@ -42,7 +41,7 @@ func newSnapshot() *cobra.Command {
 	format := status.Flags().StringP("write-out", "w", "simple", "output format: simple, table, json or fields")
 	status.Flags().StringVarP(format, "output", "o", f.Output, "same as --write-out")
 	status.RunE = cli.Run(func(cmd *cobra.Command, args []string) error { return printStatus(cmd, args[0], *format) })
-	restore := newImportWith(offline.ImportOptions{MovableFolder: true})
+	restore := newImport()
 	restore.Use = "restore FILE [flags of serve]"
 	cmd.AddCommand(save, status, restore)
 	return cmd

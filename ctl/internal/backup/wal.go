@@ -13,6 +13,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server/offline"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -30,13 +32,16 @@ lock. If the member is running, its newest batches may appear torn.`,
 	return cmd
 }
 
+// placeOf returns the files that an argument means, which is a data directory or a WAL directory.
+func placeOf(dir string) datadir.Place { return offline.DataDirs{Data: dir}.Place() }
+
 func newWALList() *cobra.Command {
 	return &cobra.Command{
 		Use:   "ls DIR",
 		Short: "List the WAL's files with their roles and entries",
 		Args:  cli.ExactArgs(1),
 		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
-			rows, err := wal.List(disk.ReadOnly{}, args[0])
+			rows, err := wal.List(disk.ReadOnly{}, placeOf(args[0]).WAL)
 			if err != nil {
 				return walError(err)
 			}
@@ -54,7 +59,7 @@ func newWALCat() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&entries, "entries", false, "also print the entries of each batch")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		return walError(wal.Cat(disk.ReadOnly{}, args[0], func(row wal.BatchRow) error {
+		return walError(wal.Cat(disk.ReadOnly{}, placeOf(args[0]).WAL, func(row wal.BatchRow) error {
 			return wal.WriteBatch(cmd.OutOrStdout(), row, entries)
 		}))
 	})
@@ -65,12 +70,12 @@ func newWALVerify() *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify DIR",
 		Short: "Verify the WAL and the snapshots, and report damage",
-		Long: `Read the whole WAL as a starting member would, and the snapshots in the same directory, and
+		Long: `Read the whole WAL as a starting member would, and the snapshots of a data directory, and
 report any damage. "holdfast check" also explains the result and gives the next step.`,
 		Args: cli.ExactArgs(1),
 		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
 			fs := disk.RecordReadErrors(disk.ReadOnly{})
-			err := verifyWAL(cmd.OutOrStdout(), fs, args[0])
+			err := verifyWAL(cmd.OutOrStdout(), fs, placeOf(args[0]))
 			if err != nil && fs.Failed() != nil {
 				return walError(disk.AfterReadErrors(fs.Failed(), err))
 			}
@@ -79,12 +84,12 @@ report any damage. "holdfast check" also explains the result and gives the next 
 	}
 }
 
-func verifyWAL(w io.Writer, fs disk.FS, dir string) error {
-	report, err := wal.Verify(fs, dir)
+func verifyWAL(w io.Writer, fs disk.FS, place datadir.Place) error {
+	report, err := wal.Verify(fs, place.WAL)
 	if err != nil {
 		return walError(err)
 	}
-	damaged, err := verifySnapshots(w, fs, dir, report.Super.Cluster)
+	damaged, err := verifySnapshots(w, fs, place.Files, report.Super.Cluster)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
@@ -77,7 +78,7 @@ func (s *finishStep) checkStopped() error {
 func (s *finishStep) readTail() (datadir.Tail, error) {
 	j := s.journal
 	if j.From == etcd {
-		return datadir.Dirs{Data: s.old.Data, WAL: s.old.Log}.ReadEtcdTail(j.ConfirmedUpTo.Index)
+		return datadir.At(disk.ReadOnly{}, s.old.Data, s.old.Log).ReadEtcdTail(j.ConfirmedUpTo.Index)
 	}
 	found, err := offline.ReadWhole(s.old)
 	if err != nil {

@@ -22,6 +22,7 @@ var equivalents = map[syscall.Errno][]syscall.Errno{
 	syscall.EFBIG:  {windows.ERROR_FILE_TOO_LARGE},
 	syscall.EROFS:  {windows.ERROR_WRITE_PROTECT},
 	syscall.EIO:    {windows.ERROR_IO_DEVICE, windows.ERROR_CRC, windows.ERROR_READ_FAULT, windows.ERROR_WRITE_FAULT},
+	syscall.EXDEV:  {windows.ERROR_NOT_SAME_DEVICE},
 	syscall.EINVAL: {windows.ERROR_INVALID_PARAMETER, windows.WSAEINVAL},
 
 	syscall.EMFILE: {windows.ERROR_TOO_MANY_OPEN_FILES, windows.WSAEMFILE},

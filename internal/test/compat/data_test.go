@@ -44,7 +44,7 @@ func TestDataOfReleases(t *testing.T) {
 			}
 			for _, which := range starts {
 				if which == "rollback" {
-					member.SetBinary(releasedBinary(t))
+					rollBack(t, member)
 				}
 				start(t, member)
 				wantDescribed(t, member, name+".txt", which)

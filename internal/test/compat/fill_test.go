@@ -70,8 +70,8 @@ func growLog(t *testing.T, c *clientv3.Client, dir string) {
 		if _, err := c.Put(t.Context(), "large", zeros); err != nil {
 			t.Fatal(err)
 		}
-		snapshots, _ := filepath.Glob(filepath.Join(dir, "snap", "*.snap"))
-		first, _ := filepath.Glob(filepath.Join(dir, "0000000000000001.wal"))
+		snapshots, _ := filepath.Glob(filepath.Join(dir, "member", "snap", "*.snap"))
+		first, _ := filepath.Glob(filepath.Join(dir, "member", "wal", "0000000000000001.wal"))
 		if len(snapshots) == 2 && len(first) == 0 {
 			if _, err := c.Delete(t.Context(), "large"); err != nil {
 				t.Fatal(err)

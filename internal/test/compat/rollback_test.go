@@ -7,24 +7,39 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// TestReversibleUpgrade upgrades a cluster under load and rolls it back. In each mixed cluster, a
+// rollBack gives a member the last release, with the settings of docs/upgrade.md.
+func rollBack(t *testing.T, m *proc.Member) {
+	m.SetBinary(releasedBinary(t))
+	m.SetExtra("--data-dir="+m.DataDir+"/member", "--wal-dir="+m.DataDir+"/member/wal")
+}
+
+func upgrade(_ *testing.T, m *proc.Member) {
+	m.SetBinary(serverBinary)
+	m.SetExtra()
+}
+
+// TestReversibleUpgrade upgrades a cluster under load, rolls it back, and upgrades it again. In each mixed cluster, a
 // member loses its disk and rejoins through peers that run the other version.
 func TestReversibleUpgrade(t *testing.T) {
 	t.Parallel()
 	cluster := startReleasedCluster(t)
 	lineage := awaitLineage(t, cluster.Members, "")
 	finish := keepWriting(t, cluster, "load")
-	for _, binary := range []string{serverBinary, releasedBinary(t)} {
+	for _, install := range []func(*testing.T, *proc.Member){upgrade, rollBack, upgrade} {
 		first := cluster.Members[0]
 		must(t, first.Kill())
 		must(t, first.Wipe())
-		first.SetBinary(binary)
+		install(t, first)
 		start(t, first)
 		awaitPage(t, first.ClientURL+"/readyz", "ok")
 		for _, m := range cluster.Members[1:] {
-			restartWith(t, m, binary)
+			stop(t, m)
+			install(t, m)
+			start(t, m)
 		}
 	}
 	wantIntact(t, cluster, lineage, "load", finish())
@@ -34,14 +49,18 @@ func TestReversibleUpgrade(t *testing.T) {
 // The import is into etcd's own directory.
 func TestReleaseOpensInstalledData(t *testing.T) {
 	t.Parallel()
-	etcd := filepath.Join("..", "..", "..", "server", "offline", "datadir", "testdata", "stopped")
+	etcd := filepath.Join(etcdFolders, "stopped")
 	for _, command := range []string{"import", "restore"} {
 		member := newMember(t)
 		if command == "import" {
 			must(t, os.CopyFS(filepath.Join(member.DataDir, "member"), os.DirFS(etcd)))
 		}
 		run(t, nil, command, filepath.Join(etcd, "snap", "db"), "--skip-hash-check", "--data-dir", member.DataDir, "--name=n1", "--initial-advertise-peer-urls="+advertised)
-		member.SetBinary(releasedBinary(t))
+		if command == "import" {
+			member.SetBinary(releasedBinary(t)) // the data is beside etcd's folder until a start of this release
+		} else {
+			rollBack(t, member)
+		}
 		start(t, member)
 		client := connect(t, member.ClientURL, "", "")
 		eventually(t, func(ctx context.Context) error {

@@ -175,7 +175,7 @@ func awaitLineage(t *testing.T, members []*proc.Member, user string) (lineage ui
 
 func wantNothingSetAside(t *testing.T, m *proc.Member) {
 	t.Helper()
-	if _, err := os.Stat(filepath.Join(m.DataDir, "set-aside")); err == nil {
+	if _, err := os.Stat(filepath.Join(m.FilesDir(), "set-aside")); err == nil {
 		t.Errorf("%s has set data aside", m.Name)
 	}
 }

@@ -104,13 +104,13 @@ func (c *cluster) loadDisk(n, from int) {
 
 // locate returns the record of a key in a member's WAL.
 func (c *cluster) locate(n int, key string) site {
-	place, err := c.server.locate(c.Member(n).DataDir, key)
+	place, err := c.server.locate(c.Member(n).WALDir(), key)
 	c.Must("find a record", err)
-	return site{c.server, c.Member(n).DataDir, place}
+	return site{c.server, c.Member(n).Member, place}
 }
 
 func (c *cluster) snapshots(n int) []string {
-	files, err := snapshots(c.Member(n).DataDir)
+	files, err := snapshots(c.Member(n).Member)
 	c.Must("list the snapshots", err)
 	return files
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 const (
@@ -15,9 +17,9 @@ const (
 
 // site is where a fault is to be: on the disk of a stopped member, and in its log at the record of a key.
 type site struct {
-	server  *server
-	dataDir string
-	place   // only for faults in the log
+	server *server
+	member *proc.Member
+	place  // only for faults in the log
 }
 
 // fault damages one place of a disk.
@@ -59,7 +61,7 @@ const headerBytes = 128
 
 // diskFaults hit all that a member has.
 var diskFaults = []fault{
-	{"the data directory emptied", func(s site) error { return os.RemoveAll(s.dataDir) }},
+	{"the data directory emptied", func(s site) error { return s.member.Wipe() }},
 }
 
 var superFaults = []fault{
@@ -86,11 +88,11 @@ var snapshotFaults = []fault{
 	}},
 	{"the newest snapshot deleted", func(s site) error { return onNewestSnapshot(s, func(f string, _ int64) error { return os.Remove(f) }) }},
 	{"all snapshots deleted", func(s site) error {
-		return os.RemoveAll(filepath.Join(s.dataDir, "snap"))
+		return os.RemoveAll(filepath.Join(s.member.FilesDir(), "snap"))
 	}},
 }
 
-func (s site) super() string { return filepath.Join(s.dataDir, "super") }
+func (s site) super() string { return filepath.Join(s.member.WALDir(), "super") }
 
 // newestSuper returns where the superblock's newest version begins, one of two copies.
 func newestSuper(file string) (at int64, err error) {
@@ -105,14 +107,14 @@ func newestSuper(file string) (at int64, err error) {
 }
 
 // snapshots returns a member's snapshots, the newest last.
-func snapshots(dataDir string) ([]string, error) {
-	files, err := filepath.Glob(filepath.Join(dataDir, "snap", "*.snap"))
+func snapshots(m *proc.Member) ([]string, error) {
+	files, err := filepath.Glob(filepath.Join(m.FilesDir(), "snap", "*.snap"))
 	slices.Sort(files)
 	return files, err
 }
 
 func onNewestSnapshot(s site, f func(file string, size int64) error) error {
-	files, err := snapshots(s.dataDir)
+	files, err := snapshots(s.member)
 	if err != nil || len(files) != 2 {
 		return fmt.Errorf("found %d snapshots, want 2: %v", len(files), err)
 	}

@@ -136,7 +136,7 @@ func (r *mixRound) endMembers() {
 }
 
 func (r *mixRound) identity(n int) wal.Identity {
-	identity, err := wal.Identify(disk.ReadOnly{}, r.Member(n).DataDir)
+	identity, err := wal.Identify(disk.ReadOnly{}, r.Member(n).WALDir())
 	r.Must("identify a disk", err)
 	return identity
 }
@@ -160,7 +160,7 @@ func (r *mixRound) exchange(i int) {
 		r.Must("damage a record", placeFaults[drawn.fault].harm(at))
 	case superLost:
 		disk.known = 0
-		r.Must("remove the superblock", os.Remove(filepath.Join(r.Member(n).DataDir, "super")))
+		r.Must("remove the superblock", os.Remove(filepath.Join(r.Member(n).WALDir(), "super")))
 	}
 }
 

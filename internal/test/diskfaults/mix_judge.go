@@ -159,7 +159,7 @@ func (r *mixRound) allVote() error {
 // keptData checks rule 4.
 func (r *mixRound) keptData() {
 	for i, n := range all {
-		segments, _ := filepath.Glob(filepath.Join(r.Member(n).DataDir, "set-aside", "*", "*.wal")) // the pattern is valid
+		segments, _ := filepath.Glob(filepath.Join(r.Member(n).WALDir(), "set-aside", "*", "*.wal")) // the pattern is valid
 		if r.identity(n) != r.disks[i].identity && r.members[i].fate != emptied && len(segments) == 0 {
 			r.violated("n%d has rejoined, and its old data is gone", n)
 		}

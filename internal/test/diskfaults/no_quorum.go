@@ -43,7 +43,7 @@ func (f quorumFault) run(c *cluster, report func(result)) {
 	}
 	c.conclude(&r)
 	report(r)
-	kept, _ := filepath.Glob(filepath.Join(c.Dir, "*", "data", "set-aside", "1", "snap")) // the pattern is valid
+	kept, _ := filepath.Glob(filepath.Join(c.Dir, "*", "data", "member", "set-aside", "1", "snap")) // the pattern is valid
 	if len(kept) != f.setAside {
 		c.Must("check the old data", fmt.Errorf("%d members have set snapshots aside, want %d", len(kept), f.setAside))
 	}

@@ -26,8 +26,8 @@ type place struct {
 }
 
 // locate finds the record of a key that was written once.
-func (s *server) locate(dataDir, key string) (found place, err error) {
-	records, err := s.records(dataDir)
+func (s *server) locate(walDir, key string) (found place, err error) {
+	records, err := s.records(walDir)
 	if err != nil {
 		return found, err
 	}
@@ -49,7 +49,7 @@ func (s *server) locate(dataDir, key string) (found place, err error) {
 		}
 	}
 	if found.file == "" {
-		return found, fmt.Errorf("no record of %s in %s", key, dataDir)
+		return found, fmt.Errorf("no record of %s in %s", key, walDir)
 	}
 	found.last = found.file == newest
 	return found, nil
@@ -77,8 +77,8 @@ func (r record) keys() (first, last int, err error) {
 
 // etcdRecords reads etcd's log. Each record has its length in front, with the number of padding bytes in the upper byte
 // (server/storage/wal/decoder.go there); a length of 0 is the end.
-func etcdRecords(dataDir string) (records []record, err error) {
-	files, err := filepath.Glob(filepath.Join(dataDir, "member", "wal", "*.wal"))
+func etcdRecords(walDir string) (records []record, err error) {
+	files, err := filepath.Glob(filepath.Join(walDir, "*.wal"))
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -104,10 +104,10 @@ func etcdRecords(dataDir string) (records []record, err error) {
 }
 
 // holdfastRecords lists the batches of Holdfast's log (docs/reference/log-format.md).
-func holdfastRecords(dataDir string) (records []record, err error) {
-	err = wal.Cat(disk.OS{}, dataDir, func(b wal.BatchRow) error {
+func holdfastRecords(walDir string) (records []record, err error) {
+	err = wal.Cat(disk.OS{}, walDir, func(b wal.BatchRow) error {
 		at := int64(b.At.Block) * blockBytes
-		records = append(records, record{filepath.Join(dataDir, fmt.Sprintf("%016x.wal", b.At.Seq)), at, at + b.Bytes})
+		records = append(records, record{filepath.Join(walDir, fmt.Sprintf("%016x.wal", b.At.Seq)), at, at + b.Bytes})
 		return nil
 	})
 	return records, err

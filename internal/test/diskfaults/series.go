@@ -43,7 +43,7 @@ func (s *series) run(c *cluster, report func(result)) {
 				c.startReady(c.others[1])
 			}
 		}
-		at := site{server: s.server, dataDir: c.Member(c.victim).DataDir}
+		at := site{server: s.server, member: c.Member(c.victim).Member}
 		if s.where == last || s.where == middle {
 			if at = c.locate(c.victim, keyName(groupKeys*3/2)); at.last != (s.where == last) {
 				c.Must(f.Name, fmt.Errorf("the key is in another segment: %s", at.file))

@@ -91,7 +91,7 @@ func TestTutorialWithTLS(t *testing.T) {
 	_, page := tutorial(t)
 	for _, st := range blocksOf(page) {
 		if strings.HasPrefix(st.commands, "kill -9 $(cat n3.pid)") { // the page shows the put on n3's disk, which a quorum needn't include
-			s.paste("until grep -q /app/host n3/*.wal; do sleep 0.2; done")
+			s.paste("until grep -q /app/host n3/member/wal/*.wal; do sleep 0.2; done")
 		}
 		s.follow(st)
 		if st.shown != "" {

@@ -53,7 +53,7 @@ func TestBackupAndRestore(t *testing.T) {
 		if out, err := restore(m); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		if _, err := os.Stat(m.DataDir + "/before-recovery/1/super"); err != nil {
+		if _, err := os.Stat(m.DataDir + "/member/wal/before-recovery/1/super"); err != nil {
 			t.Error(err)
 		}
 	}

@@ -41,7 +41,7 @@ func TestCheckExplains(t *testing.T) {
 			if out, err := holdfast(t, "check", m.DataDir); err != nil || !strings.Contains(out, "60 keys") || !strings.Contains(out, "nothing is damaged") {
 				t.Fatalf("sound: %v\n%s", err, out)
 			}
-			spoil(t, m.DataDir+"/0000000000000001.wal", 100<<10, 16<<10)
+			spoil(t, m.WALDir()+"/0000000000000001.wal", 100<<10, 16<<10)
 			before := listing(t, m.DataDir)
 			out, err := exec.CommandContext(patient(t), serverBinary, "check", "-o", "json", m.DataDir).Output()
 			var found struct {
@@ -124,7 +124,7 @@ func TestSalvage(t *testing.T) {
 		must(connect(t, m.ClientURL).Put(patient(t), fmt.Sprint("k", i), "v"))(t)
 	}
 	stopAll(t, c)
-	spoil(t, m.DataDir+"/0000000000000001.wal", 500<<10, 16<<10) // some 200 blocks of 4 KiB were written
+	spoil(t, m.WALDir()+"/0000000000000001.wal", 500<<10, 16<<10) // some 200 blocks of 4 KiB were written
 	before, file := listing(t, m.DataDir), filepath.Join(t.TempDir(), "saved.db")
 	t.Log(tool(t, serverBinary, "salvage", m.DataDir, file))
 	if out, err := holdfast(t, "salvage", m.DataDir, m.DataDir+"/x"); err == nil || !strings.Contains(out, "must not be modified") {

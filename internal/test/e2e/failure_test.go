@@ -301,7 +301,7 @@ func awaitSnapshots(t *testing.T, number int, members []*proc.Member) {
 	for _, m := range members {
 		count := func(pattern string) int { return len(must(filepath.Glob(filepath.Join(m.DataDir, pattern)))(t)) }
 		poll.Until(t, fmt.Sprintf("%d snapshots on %s", number, m.Name), func() bool {
-			return count("snap/*.snap")+count("member/snap/*.snap") >= number
+			return count("member/snap/*.snap") >= number
 		})
 	}
 }

@@ -167,7 +167,7 @@ func TestRevertedDisksWaitForRecover(t *testing.T) {
 	if r := <-connect(t, newest.ClientURL).Watch(patient(t), "k", clientv3.WithRev(lost+1)); r.CompactRevision <= lost {
 		t.Errorf("a watch that has seen revision %d continues: %+v", lost, r)
 	}
-	o.run("salvage", c.Members[1].DataDir+"/before-recovery/1", t.TempDir()+"/old.db")
+	o.run("salvage", c.Members[1].DataDir+"/member/before-recovery/1", t.TempDir()+"/old.db")
 }
 
 // The others are down while the emptied member listens for them.

@@ -152,7 +152,7 @@ func TestRecoverDamagedMember(t *testing.T) {
 		must(connect(t, m.ClientURL).Put(patient(t), fmt.Sprint("k", i), "v"))(t)
 	}
 	stopAll(t, j.cluster)
-	f := must(os.OpenFile(m.DataDir+"/0000000000000001.wal", os.O_RDWR, 0))(t)
+	f := must(os.OpenFile(m.WALDir()+"/0000000000000001.wal", os.O_RDWR, 0))(t)
 	must(f.WriteAt(make([]byte, 16<<10), 100<<10))(t)
 	if err := f.Close(); err != nil {
 		t.Fatal(err)

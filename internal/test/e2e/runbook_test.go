@@ -3,6 +3,7 @@ package e2e
 import (
 	"crypto/sha256"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -65,7 +66,8 @@ func TestStartAfterEtcdutlRestore(t *testing.T) {
 			cluster := prepared(t, serverBinary, c.members, func(_ *proc.Member, flags []string) {
 				tool(t, utl, append(append(append([]string{"snapshot", "restore", file}, flags...), c.restore...), c.both...)...)
 			}, c.both...)
-			files := digestsOf(t, cluster.Members[0].DataDir)
+			folder := filepath.Join(cluster.Members[0].DataDir, "member")
+			files := digestsOf(t, folder)
 			cluster.StartAllForTest(t)
 			if c.both != nil {
 				revision += 1000000
@@ -80,7 +82,8 @@ func TestStartAfterEtcdutlRestore(t *testing.T) {
 				t.Errorf("after a put at revision %d and a restart: %v; want revision %d", put.Header.Revision, got, revision+1)
 			}
 			for name, digest := range files {
-				if serverBinary != etcdBinary && sha256.Sum256(must(os.ReadFile(name))(t)) != digest {
+				kept := strings.Replace(name, folder, filepath.Join(folder, "etcd-1", "member"), 1)
+				if serverBinary != etcdBinary && sha256.Sum256(must(os.ReadFile(kept))(t)) != digest {
 					t.Errorf("%s has changed", name)
 				}
 			}
@@ -110,7 +113,7 @@ func TestSnapshotRestoreThenMoveMemberFolder(t *testing.T) {
 	}
 }
 
-// A start on a directory that etcd has used is refused, and the printed command migrates the data.
+// A start on a directory that etcd has used is refused, and the printed command migrates the data. etcd's folder is the way back.
 func TestPrintedCommandMigratesEtcd(t *testing.T) {
 	t.Parallel()
 	if serverBinary == etcdBinary {
@@ -135,6 +138,54 @@ func TestPrintedCommandMigratesEtcd(t *testing.T) {
 	cluster.StartAllForTest(t)
 	if got := fingerprint(t, m.ClientURL, from); got != want {
 		t.Errorf("migrated:\n%s\netcd:\n%s", got, want)
+	}
+
+	check(t, m.Stop(poll.Limit))
+	m.SetBinary(etcdBinary)
+	check(t, m.Restart(patient(t), "--data-dir="+filepath.Join(m.DataDir, "member", "etcd-1")))
+	if got := fingerprint(t, m.ClientURL, from); got != want {
+		t.Errorf("after the return to etcd:\n%s\nbefore:\n%s", got, want)
+	}
+}
+
+// A forgotten unit of etcd must neither serve an empty store nor change the member's files, wherever either WAL is.
+func TestEtcdRefusesOurDirectory(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	for _, own := range []string{"--wal-dir=", "--wal-dir=" + t.TempDir()} {
+		m := startBinary(t, serverBinary, 1, own).Members[0]
+		must(connect(t, m.ClientURL).Put(patient(t), "k", "v"))(t)
+		check(t, m.Stop(poll.Limit))
+		files := digestsOf(t, m.DataDir)
+		m.SetBinary(etcdBinary)
+		for _, etcds := range []string{"--wal-dir=", own, "--wal-dir=" + filepath.Join(t.TempDir(), "wal")} {
+			check(t, m.Start(etcds))
+			awaitExit(t, m)
+			if !maps.Equal(digestsOf(t, m.DataDir), files) {
+				t.Errorf("etcd %s has changed the directory of a member with %s", etcds, own)
+			}
+		}
+	}
+}
+
+// etcd's usual restore job removes the folder, and restores into the data directory, which must then be empty.
+func TestRestoreJob(t *testing.T) {
+	t.Parallel()
+	m := startBinary(t, serverBinary, 1).Members[0]
+	c := connect(t, m.ClientURL)
+	for _, value := range []string{"first", "second"} {
+		must(c.Put(patient(t), "k", value))(t)
+		file := save(t, m.ClientURL)
+		must(c.Put(patient(t), "k", "later"))(t)
+		check(t, m.Stop(poll.Limit))
+		check(t, os.RemoveAll(filepath.Join(m.DataDir, "member")))
+		tool(t, etcdutl(t), "snapshot", "restore", file, "--data-dir="+m.DataDir, "--name="+m.Name,
+			"--initial-cluster="+m.Name+"="+m.PeerURL, "--initial-advertise-peer-urls="+m.PeerURL)
+		check(t, m.Restart(patient(t)))
+		c = connect(t, m.ClientURL)
+		if got := must(c.Get(patient(t), "k"))(t); len(got.Kvs) != 1 || string(got.Kvs[0].Value) != value {
+			t.Errorf("restored %v, want %s", got.Kvs, value)
+		}
 	}
 }
 

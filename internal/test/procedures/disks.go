@@ -319,12 +319,6 @@ var diskProcedures = []procedure{{
 		t.Shell("cd n1; mv data image; mkdir -m 700 data; cp -a image/member data")
 		t.Start(1)
 	},
-	exception: dataOutsideFolder,
-	wayOut: func(t *runner.Trial) {
-		t.Stop(1)
-		revert(t, 1)
-		t.Start(1)
-	},
 }, {
 	name:    "copy-over-newer-files",
 	summary: "To roll back an upgrade of the only member, `member` is removed, and a saved directory is copied over the rest.",
@@ -336,12 +330,6 @@ var diskProcedures = []procedure{{
 		t.Write(1, runner.Undone)
 		t.Stop(1)
 		t.Shell("rm -r n1/data/member; cp -r n1/image/. n1/data")
-		t.Start(1)
-	},
-	exception: mixedFiles,
-	wayOut: func(t *runner.Trial) {
-		t.Stop(1)
-		t.Shell("mv n1/data n1/mixed; mv n1/image n1/data")
 		t.Start(1)
 	},
 }}

@@ -33,10 +33,10 @@ var (
 		prevents: "Files of different ages look like a disk that lost acknowledged writes. A start would hide that loss.",
 		wayOut:   "Replace the whole directory with an atomic copy, or run `holdfast recover --accept-loss`.",
 	}
-	dataOutsideFolder = &exception{
-		action:   "You copy only the folder `member` to a new disk, or restore from `member/snap/db`.",
-		prevents: "Holdfast's data is [outside the folder `member`](etcd-data.md#the-member-folder), so the member would start empty.",
-		wayOut:   "Copy the whole data directory, or write a database file with `holdfast salvage`.",
+	noDatabaseFile = &exception{
+		action:   "You restore from a copy of `member/snap/db`.",
+		prevents: "Holdfast has [no such file](etcd-data.md#scripts-that-test-for-data), because a copy of an imitation would be a false backup.",
+		wayOut:   "Write a database file with `holdfast salvage`.",
 	}
 	twoClusters = &exception{
 		action:   "You restore or force one member while the others still serve, or the others return with their old data.",

@@ -143,7 +143,7 @@ var restoreProcedures = []procedure{{
 		t.Restore(1, "--skip-hash-check")
 		t.Start(1)
 	},
-	exception: dataOutsideFolder,
+	exception: noDatabaseFile,
 	wayOut: func(t *runner.Trial) {
 		t.Command(t.Bin.Holdfast, "salvage", t.Member(1).DataDir, runner.BackupFile)
 		t.Restore(1, "--skip-hash-check")

@@ -17,7 +17,7 @@ import (
 // texts must have the same length. The WAL itself doesn't change.
 func Replace(dir string, member, cluster uint64, from, to string) error {
 	c := replica.DefaultConfig()
-	c.FS, c.Dir = disk.OS{}, dir
+	c.FS, c.Dir, c.LogDir = disk.OS{}, dir+"/member", dir+"/member/wal"
 	c.Member, c.Cluster = raft.NodeID(member), cluster
 	c.Rand = rand.New(rand.NewPCG(1, 2))
 	c.SnapshotLogBytesMin = 1

@@ -130,6 +130,22 @@ func (m *Member) SetExtra(args ...string) {
 	m.extra = args
 }
 
+// FilesDir returns the directory that has the member's subdirectory "snap". Up to release 0.10, that is the data directory itself.
+func (m *Member) FilesDir() string {
+	if _, err := os.Stat(filepath.Join(m.DataDir, "snap")); err == nil {
+		return m.DataDir
+	}
+	return filepath.Join(m.DataDir, "member")
+}
+
+// WALDir returns the directory that has the WAL of a member without --wal-dir.
+func (m *Member) WALDir() string {
+	if dir := m.FilesDir(); dir != m.DataDir {
+		return filepath.Join(dir, "wal")
+	}
+	return m.DataDir
+}
+
 // SetBinary lets every later start run another build of the server.
 func (m *Member) SetBinary(path string) {
 	m.mu.Lock()

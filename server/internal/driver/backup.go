@@ -53,7 +53,7 @@ func (b trustedBackup) Read(p []byte) (int, error) {
 // boundBackup limits the memory that a slow reader of db can keep in use. stateBytes is the size of the state.
 func (m *Member) boundBackup(db database, stateBytes int64) trustedBackup {
 	backup := newSpillingBackup(db, spillOptions{
-		dir: m.set.DataDir, retainedMax: cmp.Or(m.set.Quota(), settings.DefaultQuotaBytes) / 8,
+		dir: m.set.MemberDir, retainedMax: cmp.Or(m.set.Quota(), settings.DefaultQuotaBytes) / 8,
 		inUse: &m.published.backupSpilled, spilled: m.reportSpill,
 		freeBytes: platform.FreeBytes, reserve: spillWALReserve + stateBytes,
 	})

@@ -129,13 +129,13 @@ func (m *Member) diskConditions(st *observation) []reason.Condition {
 		return []reason.Condition{reason.Parse(st.DataDirProblem())}
 	case condition.Stranded:
 		return newCondition(reason.DiskStalled, "the disk hangs or is slow: a WAL write in %s has been in progress for %v; "+
-			"the member can't catch up without it, and rejects requests", m.logDir(), writing)
+			"the member can't catch up without it, and rejects requests", m.set.WALDir, writing)
 	case condition.SlowDisk:
-		return newCondition(reason.DiskStalled, "the disk hangs or is slow: a WAL write in %s has been in progress for %v", m.logDir(), writing)
+		return newCondition(reason.DiskStalled, "the disk hangs or is slow: a WAL write in %s has been in progress for %v", m.set.WALDir, writing)
 	case condition.DiskFull:
-		needed = "another WAL segment in " + m.logDir()
+		needed = "another WAL segment in " + m.set.WALDir
 	case condition.NoRoomForSnapshot:
-		needed = "the leader's snapshot in " + m.set.DataDir
+		needed = "the leader's snapshot in " + m.set.MemberDir
 	default:
 		return nil
 	}
@@ -150,7 +150,7 @@ func (m *Member) copyConditions() []reason.Condition {
 	if !m.published.secondCopyMissing.Load() {
 		return nil
 	}
-	return newCondition(reason.NoSecondCopy, "disk space is short, so %s has only one snapshot, and no older copy to fall back to", m.set.DataDir)
+	return newCondition(reason.NoSecondCopy, "disk space is short, so %s has only one snapshot, and no older copy to fall back to", m.set.MemberDir)
 }
 
 const freeSpaceAdvice = "free some space, or delete set-aside data with holdfast set-aside delete DIR"

@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/condition"
-	"github.com/holdfast-db/holdfast/server/offline/datadir"
 )
 
 // If a member's files are deleted while it runs, its memory may hold the last copy of the data, so the process
@@ -32,7 +31,7 @@ func (m *Member) guardFiles(fs disk.FS) (disk.FS, *fileGuard) {
 	if m.set.Seams.FS != nil || m.set.TestDisk != "" {
 		return fs, &fileGuard{} // a simulated disk's files don't exist in the OS
 	}
-	guard := newFileGuard(fs, m.SnapshotName, m.set.DataDir, m.logDir())
+	guard := newFileGuard(fs, m.SnapshotName, m.set.MemberDir, m.set.WALDir)
 	return guard, guard
 }
 
@@ -40,7 +39,6 @@ func (m *Member) guardFiles(fs disk.FS) (disk.FS, *fileGuard) {
 // removed or replaced, it records the loss, closes the peer connections and stops all writes to the WAL.
 func (m *Member) watchDataDir() {
 	d := m.driver
-	d.guard.watchMarker(datadir.Dirs{Data: m.set.DataDir})
 	for d.guard.check() == nil {
 		select {
 		case <-d.stop:

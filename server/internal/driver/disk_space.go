@@ -30,7 +30,7 @@ func (m *Member) watchDiskSpace() {
 // that space.
 func (m *Member) reportDiskSpace() {
 	if m.set.Seams.FS == nil {
-		m.driver.post(replica.DiskSpaceEvent{Bytes: diskSpace(m.set.DataDir, m.logDir(), m.freeSpace.bytes)})
+		m.driver.post(replica.DiskSpaceEvent{Bytes: diskSpace(m.set.MemberDir, m.set.WALDir, m.freeSpace.bytes)})
 	}
 }
 

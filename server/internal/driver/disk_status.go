@@ -16,11 +16,11 @@ func (m *Member) publishDiskFull() {
 		return
 	}
 	if !full {
-		m.log.Info("disk space is available again", "dir", m.logDir())
+		m.log.Info("disk space is available again", "dir", m.set.WALDir)
 		return
 	}
 	m.log.Warn("the disk is full: no space for another WAL segment; free disk space or compact the history",
-		"dir", m.logDir(), "bytes-left", left, "alarm", "NOSPACE",
+		"dir", m.set.WALDir, "bytes-left", left, "alarm", "NOSPACE",
 		"action", "if the member doesn't recover by itself, delete keys and compact the history, or enlarge the volume")
 }
 
@@ -33,10 +33,10 @@ func (m *Member) publishSecondCopy() {
 	}
 	m.published.secondCopyMissing.Store(missing)
 	if missing {
-		m.log.Warn("disk space is short: this member has no second copy of its data until its next snapshot", "dir", m.set.DataDir)
+		m.log.Warn("disk space is short: this member has no second copy of its data until its next snapshot", "dir", m.set.MemberDir)
 		return
 	}
-	m.log.Info("the disk has room for the second copy again", "dir", m.set.DataDir)
+	m.log.Info("the disk has room for the second copy again", "dir", m.set.MemberDir)
 }
 
 // logSavedSnapshot logs the snapshot that the core actor reports in its output, if any.
@@ -53,7 +53,7 @@ func (m *Member) logSavedSnapshot(s *replica.SavedSnapshot) {
 func (m *Member) publishHandOver(out *replica.Output) {
 	if why := out.HandOver; why != replica.HandOverNone {
 		m.metrics.HandOvers.Inc()
-		m.log.Warn("transferring leadership", "reason", why.String(), "dir", m.logDir())
+		m.log.Warn("transferring leadership", "reason", why.String(), "dir", m.set.WALDir)
 	}
 	ticks := m.replica.Core.WriteTicks()
 	before := m.published.writeTicks.Swap(ticks)
@@ -62,7 +62,7 @@ func (m *Member) publishHandOver(out *replica.Output) {
 	if timeout := time.Duration(m.set.ElectionMS) * time.Millisecond; !*warned && time.Duration(ticks)*tickInterval >= timeout &&
 		!m.driver.pauses.explains(timeout) && !m.dataDirRemoved() {
 		*warned = true
-		m.log.Warn("slow WAL write: the disk is slow or stalled", "dir", m.logDir(), "ms", ticks*settings.TickMS)
+		m.log.Warn("slow WAL write: the disk is slow or stalled", "dir", m.set.WALDir, "ms", ticks*settings.TickMS)
 	}
 }
 
@@ -88,11 +88,4 @@ func (m *Member) publishDamage(out *replica.Output) {
 		m.metrics.DamageHealed.Add(float64(h.Places))
 		m.log.Info("replaced the damaged data on this member's disk", "places", h.Places, "snapshot", h.Snapshot.String(), "log-starts-at", uint64(h.First))
 	}
-}
-
-func (m *Member) logDir() string {
-	if m.set.WALDir != "" {
-		return m.set.WALDir
-	}
-	return m.set.DataDir
 }

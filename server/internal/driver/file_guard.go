@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
-	"github.com/holdfast-db/holdfast/server/offline/datadir"
 )
 
 // fileGuard is a disk.FS that detects when another process removes or replaces files that the member needs for
@@ -28,8 +27,6 @@ type fileGuard struct {
 	mu       sync.Mutex
 	files    map[string]os.FileInfo
 	changing map[string]int // names that the member is creating, renaming or removing
-	marker   string         // path of the file that watchMarker has added, or ""
-	seed     string         // path of the file whose appearance shows a restored folder, or ""
 	loss     error          // describes the lost file or directory; never cleared once set
 }
 
@@ -53,7 +50,7 @@ func (g *fileGuard) check() error {
 }
 
 // findLoss returns an error if a directory or file that the next start needs is gone: the data directories, the
-// WAL's files, the newest snapshot or the file added by watchMarker. Preallocated WAL segments and older snapshots
+// WAL's files or the newest snapshot. Preallocated WAL segments and older snapshots
 // are not needed. findLoss also detects a replaced file by comparing inodes, but only for the WAL's files, which
 // stay open; some file systems renumber the inodes of closed files.
 func (g *fileGuard) findLoss() error {
@@ -74,32 +71,7 @@ func (g *fileGuard) findLoss() error {
 			return fmt.Errorf("%s was replaced", name)
 		}
 	}
-	if _, err := os.Stat(g.marker); g.marker != "" && isGone(err) {
-		return fmt.Errorf("%s was removed", g.marker)
-	}
-	if _, err := os.Stat(g.seed); err == nil {
-		return fmt.Errorf("%s was replaced", filepath.Dir(g.seed))
-	}
 	return nil
-}
-
-// watchMarker makes the guard also check the marker file in the data directory's "member" folder (see package
-// datadir). Operators reset a member by deleting that folder. The next start then finds no marker and moves the data
-// aside, including every acknowledged write, so losing the marker amounts to losing the data. watchMarker does
-// nothing if a missing marker would not cause such a reset. A folder from `holdfast snapshot restore` has a marker, but
-// also makes the next start move the data aside.
-func (g *fileGuard) watchMarker(d datadir.Dirs) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if d.FS = g.FS; d.FS == nil {
-		return
-	}
-	if _, err := os.Stat(d.Record()); err == nil && !d.MarkedUnused() {
-		g.marker = d.Marker()
-	}
-	if !d.HasSeed() {
-		g.seed = d.Seed()
-	}
 }
 
 // isGone reports whether err shows that a path doesn't exist. Other errors, such as a denied permission, are

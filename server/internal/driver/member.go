@@ -85,7 +85,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.publishMarks()
 	m.reportRecovery()
 	m.driver = newDriver(m.replica, m.log, m.metrics)
-	if err := m.driver.origin.open(fs, m.set.DataDir); err != nil {
+	if err := m.driver.origin.open(fs, m.set.MemberDir); err != nil {
 		return errors.Join(err, m.replica.Close())
 	}
 	m.driver.afterFlush, m.driver.guard = m.publish, guard
@@ -147,7 +147,7 @@ func (m *Member) EndRequests() {
 // Halt stops the goroutines that run the replica, and waits for them and for their background jobs.
 func (m *Member) Halt() {
 	if m.published.writeTicks.Load() >= uint64(settings.Ticks(m.set.ElectionMS)) && !m.dataDirRemoved() {
-		m.log.Warn("waiting for a slow WAL write before exiting; killing the process loses no acknowledged write", "dir", m.logDir())
+		m.log.Warn("waiting for a slow WAL write before exiting; killing the process loses no acknowledged write", "dir", m.set.WALDir)
 	}
 	m.driver.halt()
 	m.audit.leases.close()

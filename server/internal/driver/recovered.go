@@ -10,11 +10,11 @@ func (m *Member) reportRecovery() {
 	if torn := found.Torn; torn != nil {
 		m.metrics.LogTorn()
 		m.log.Info("truncated a torn write at the end of the WAL; no acknowledged entries were lost",
-			"dir", m.logDir(), "file", torn.File, "offset", torn.Offset)
+			"dir", m.set.WALDir, "file", torn.File, "offset", torn.Offset)
 	}
 	for _, d := range found.Damage {
 		m.log.Warn("WAL corruption found, no entries lost; check the disk's health",
-			"dir", m.logDir(), "file", d.File, "offset", d.Offset, "bytes", d.Bytes, "what", d.What)
+			"dir", m.set.WALDir, "file", d.File, "offset", d.Offset, "bytes", d.Bytes, "what", d.What)
 	}
 	for _, err := range m.replica.DamagedSnapshots() {
 		m.log.Warn("a snapshot is damaged; the member recovered from older data, and the next snapshot will replace the damaged file; check the disk's health", "reason", err.Error())

@@ -20,7 +20,7 @@ import (
 func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	set := m.set
 	c := replica.DefaultConfig()
-	c.FS, c.Dir, c.LogDir = fs, set.DataDir, set.WALDir
+	c.FS, c.Dir, c.LogDir = fs, set.MemberDir, set.WALDir
 	c.Member, c.Cluster, c.Initial = raft.NodeID(set.Member), set.Cluster, set.Initial
 	c.Rand = machine.NewRand()
 	c.TickMicros = settings.TickMS * 1000
@@ -38,7 +38,7 @@ func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	c.SnapshotLogBytes = set.SnapshotWALBytes
 	_, descriptors := machine.Descriptors()
 	c.DiskBudgetBytes, c.SegmentFilesMax = capacity.Disk(set.Quota()), int(capacity.SegmentDescriptors(descriptors))
-	c.LogHasOwnVolume = set.Seams.FS == nil && !platform.SameVolume(set.DataDir, m.logDir())
+	c.LogHasOwnVolume = set.Seams.FS == nil && !platform.SameVolume(set.MemberDir, m.set.WALDir)
 	c.ScrubTicks = ticksIn(set.ScrubInterval)
 	c.CatchUpEntries = int(min(set.CatchUpEntries, math.MaxInt))
 	if set.Gates["LeaseCheckpoint"] {

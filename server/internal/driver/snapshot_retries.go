@@ -41,7 +41,7 @@ type room struct {
 func (m *Member) measureRoom() room {
 	r := room{walFull: m.published.conditions.Load().Has(condition.DiskFull)}
 	if m.set.Seams.FS == nil {
-		r.freeBytes, _ = platform.FreeBytes(m.set.DataDir)
+		r.freeBytes, _ = platform.FreeBytes(m.set.MemberDir)
 	}
 	return r
 }

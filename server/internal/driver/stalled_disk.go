@@ -24,8 +24,8 @@ func (m *Member) publishStranded() {
 	switch changed := m.published.conditions.Store(condition.Stranded, stranded); {
 	case !changed:
 	case stranded:
-		m.log.Warn("rejecting requests: this member can't catch up until its disk responds", "dir", m.logDir())
+		m.log.Warn("rejecting requests: this member can't catch up until its disk responds", "dir", m.set.WALDir)
 	default:
-		m.log.Info("accepting requests again after a disk stall", "dir", m.logDir())
+		m.log.Info("accepting requests again after a disk stall", "dir", m.set.WALDir)
 	}
 }

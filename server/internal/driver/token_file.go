@@ -86,7 +86,7 @@ func (m *Member) openTokenFile(fs disk.FS, hadData bool) {
 		return
 	}
 	stored := m.replica.Core.Status()
-	m.auth.file = &tokenFile{fs: fs, name: filepath.Join(m.set.DataDir, tokenFileName), incarnation: stored.Incarnation, tokens: simple}
+	m.auth.file = &tokenFile{fs: fs, name: filepath.Join(m.set.MemberDir, tokenFileName), incarnation: stored.Incarnation, tokens: simple}
 	m.auth.file.boot = m.replica.Recovered().Boot
 	var last uint64
 	if hadData {

@@ -53,7 +53,7 @@ func Bind(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, cer
 		a.clientURLs = append(a.clientURLs, u.String())
 	}
 	a.Say("starting: the member reads its data")
-	a.setAside.list = func() ([]setaside.Copy, error) { return setaside.List(set.DataDir, set.WALDir) }
+	a.setAside.list = func() ([]setaside.Copy, error) { return setaside.List(set.MemberDir, set.WALDir) }
 	counts.ObserveReport(a.report)
 	a.probes.Store(a.waitingProbes())
 	a.web = &http.Server{

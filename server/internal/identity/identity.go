@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
+	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -30,7 +31,7 @@ type Finder struct {
 // Prepare checks and completes the settings, and returns those that recovery.Start needs.
 func (f Finder) Prepare(fs disk.FS) (recovery.Settings, error) {
 	set := f.Settings
-	empty, err := recovery.Prepare(fs, set.DataDir, set.WALDir)
+	empty, err := recovery.Prepare(fs, set.MemberDir, set.WALDir)
 	if err == nil && !empty {
 		empty, err = f.dropUnfounded(fs)
 	}
@@ -57,7 +58,7 @@ func (f Finder) dropUnfounded(fs disk.FS) (dropped bool, err error) {
 	if set.InitialCluster == "" || set.Existing || set.CheckFounding(sameLiterally) != nil {
 		return false, nil
 	}
-	dropped, err = recovery.DropUnfounded(fs, set.DataDir, set.WALDir, set.Cluster)
+	dropped, err = recovery.DropUnfounded(fs, set.MemberDir, set.WALDir, set.Cluster)
 	if dropped {
 		f.Log.Info("the bootstrap settings have changed before the cluster was founded; using the new settings")
 	}
@@ -105,15 +106,16 @@ func (f Finder) checkFounding() error {
 // the file that an operator has written. The container image's directory once did too.
 func (f Finder) checkOthers(fs disk.FS) error {
 	for _, dir := range f.Settings.OtherDataDirs {
-		if dir == f.Settings.DataDir || dir == f.Settings.WALDir {
+		if dir == f.Settings.DataDir || dir == f.Settings.WALFlag {
 			continue
 		}
-		inside, err := wal.Exists(fs, dir)
+		other, _ := datadir.At(fs, dir, "").Find() // an unfinished move has the WAL in one of both places
+		inside, err := wal.Exists(fs, other.WAL)
 		if err != nil {
 			f.Log.Warn("cannot check the configuration file's data directory, or the default that it replaces, for an existing member", "dir", dir, "reason", err.Error())
 			continue
 		}
-		if inside {
+		if inside || datadir.At(fs, dir, "").HasWAL(dir) {
 			return fmt.Errorf("the environment and the configuration file name different directories (see holdfast config show --origin), "+
 				"and a new member would be created in %s although %s already holds a member: to use the existing member, name its directory "+
 				"in the file and unset the variable if it overrides the file; to create a new member, pass --data-dir", f.Settings.DataDir, dir)

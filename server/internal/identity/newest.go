@@ -17,13 +17,13 @@ const newestFile = "newest.json"
 
 // NoteNewest remembers the newest snapshot by its file's name; "": there is none.
 func NoteNewest(fs disk.FS, set *settings.Settings, name string) error {
-	return recovery.SaveNote(fs, path.Join(set.DataDir, replica.SnapshotDir, newestFile), name)
+	return recovery.SaveNote(fs, path.Join(set.MemberDir, replica.SnapshotDir, newestFile), name)
 }
 
 // NotedNewest returns the snapshot that was the newest at the last start, and whether it is
 // lost. A note that can't be read is none.
 func NotedNewest(fs disk.FS, set *settings.Settings) (name string, lost bool) {
-	dir := path.Join(set.DataDir, replica.SnapshotDir)
+	dir := path.Join(set.MemberDir, replica.SnapshotDir)
 	if found, err := recovery.LoadNote(fs, path.Join(dir, newestFile), &name); err != nil || !found {
 		return "", false
 	}

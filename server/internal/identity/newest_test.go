@@ -14,14 +14,14 @@ func TestNotedNewest(t *testing.T) {
 		noted: false, "0000000000000011-0000000000000001.snap": false, "0000000000000009-0000000000000001.snap": true, "z": true,
 	} {
 		fs, set := disk.OS{}, &settings.Settings{}
-		set.DataDir = t.TempDir()
-		if err := fs.MkdirAll(set.DataDir + "/snap"); err != nil {
+		set.MemberDir = t.TempDir()
+		if err := fs.MkdirAll(set.MemberDir + "/snap"); err != nil {
 			t.Fatal(err)
 		}
 		if name, isLost := NotedNewest(fs, set); name != "" || isLost {
 			t.Errorf("without a note: %s", name)
 		}
-		if _, err := fs.Create(set.DataDir + "/snap/" + there); err != nil {
+		if _, err := fs.Create(set.MemberDir + "/snap/" + there); err != nil {
 			t.Fatal(err)
 		}
 		if err := NoteNewest(fs, set, noted); err != nil {

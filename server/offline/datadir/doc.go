@@ -1,21 +1,22 @@
-// Package datadir gives the folder "member" in a data directory the meaning that it has for etcd's
-// operators: the folder exists if the member has data, its removal resets the member, and a folder
-// that `etcdutl snapshot restore` or `holdfast snapshot restore` has created is imported.
+// Package datadir lays out a member's data directory, DIR, as etcd does. All data is in the folder
+// "member", so copying, removing or replacing that folder has the effect that etcd's scripts expect.
 //
-// The WAL and the snapshots stay outside the folder, where released versions read them. Two small
-// files tie the folder to the data:
+//	DIR/member/snap/           the snapshots
+//	DIR/member/wal/            the WAL, unless the member has --wal-dir
+//	DIR/member/*.json          notes, such as start-7.json
+//	DIR/member/holdfast.json/  a directory that stops releases up to 0.10
+//	DIR/member/.touch/         a directory that stops etcd
+//	DIR/member/etcd-1/         etcd's files, if the data began with an import of those files
 //
-//	member/holdfast.json   the marker
-//	member.json            the record, written once the marker is durable
+// Neither etcd nor an older release finds its own data in that folder, so either would serve an empty store,
+// and etcd would rename the snapshots. Each of those programs opens one file before it reads or changes any
+// data, whatever its --wal-dir is, and exits if that name is a directory. There is no "snap/db", because a
+// copy of such a file would be a false backup.
 //
-// A record without a marker therefore proves a removal. A directory with neither file is new or
-// was written by a released version, and is never reset.
+// Releases up to 0.10 have the older layout, with the same files directly in DIR. Commands work on
+// either layout, and only a start moves the data. An import into etcd's own data directory also writes the
+// older layout, so that etcd's folder is untouched until the member starts.
 //
-// The folder also has an empty directory "wal", because scripts take its absence for a lost disk. That
-// directory has no other meaning: it is missing after a released version, so its removal is no reset.
-// There is no "snap/db", because a copy of such a file would be a false backup.
-//
-// examine.go decides what a start must do, marks.go writes both files, change.go performs resets
-// and imports, volume.go detects a folder on its own volume, and etcd.go and etcd_wal.go read etcd's
-// files. movable.go covers the folder of `holdfast snapshot restore`.
+// layout.go finds the files, examine.go decides what a start must do, older.go reads the notes of the older
+// layout, and move.go performs the move. The files etcd*.go read etcd's files.
 package datadir

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"sync"
 
 	"github.com/cespare/xxhash/v2"
@@ -20,20 +21,12 @@ import (
 // etcd's files are only read, and always from the operating system, because bbolt maps the database.
 
 // Database returns the path of etcd's database.
-func (d Dirs) Database() string { return filepath.Join(d.Folder(), "snap", "db") }
-
-func (d Dirs) etcdWALDir() string { return filepath.Join(d.Folder(), "wal") }
+func (d Dirs) Database() string { return d.in("snap/db") }
 
 // hasDatabase is also true if etcd's user owns the folder and this process cannot look inside.
-func (d Dirs) hasDatabase() (bool, error) {
-	_, err := os.Stat(d.Database())
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	if err == nil || errors.Is(err, fs.ErrPermission) {
-		return true, nil
-	}
-	return false, fmt.Errorf("data directory: %w", err)
+func (d Dirs) hasDatabase() bool {
+	names, err := d.FS.List(d.in("snap"))
+	return slices.Contains(names, "db") || errors.Is(err, fs.ErrPermission)
 }
 
 // fingerprint identifies a database by its content. Modified tells the same file from a second
@@ -111,7 +104,7 @@ func (d Dirs) ReadRestore() (Restore, error) {
 		return Restore{}, err
 	}
 	var found *etcdWAL
-	for _, dir := range []string{d.WAL, d.etcdWALDir()} { // etcd may have run with either
+	for _, dir := range []string{d.Folder.WAL, d.defaultWAL()} { // etcd may have run with either
 		segments := etcdSegments(dir)
 		if len(segments) == 0 {
 			continue

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -18,14 +17,14 @@ type Tail struct {
 	Changed bool
 }
 
-// ReadEtcdTail reads the WAL of a stopped etcd, which is in the member folder if d.WAL is "". The tail is changed if
+// ReadEtcdTail reads the WAL of a stopped etcd. The tail is changed if
 // an entry after an index has a request to change users or roles, or to disarm a CORRUPT alarm. The WAL doesn't show
 // whether etcd has refused that request.
 func (d Dirs) ReadEtcdTail(after uint64) (Tail, error) {
 	if err := checkStopped(d.Database()); errors.Is(err, EtcdRuns) {
 		return Tail{}, err
 	}
-	dir := cmp.Or(d.WAL, d.etcdWALDir())
+	dir := d.Folder.WAL
 	if _, err := (disk.ReadOnly{}).List(dir); err != nil {
 		return Tail{}, err
 	}

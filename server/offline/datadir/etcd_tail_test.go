@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -36,7 +37,7 @@ func TestReadEtcdTail(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, filepath.Base(firstSegment)), c.segment, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got, err := Dirs{Data: t.TempDir(), WAL: dir}.ReadEtcdTail(10)
+		got, err := At(disk.OS{}, t.TempDir(), dir).ReadEtcdTail(10)
 		want := Tail{Last: raft.EntryID{Term: 2, Index: 11}, Hard: raft.HardState{Term: 3, Vote: 7}, Changed: c.changed}
 		if (err != nil) != c.fails || err == nil && got != want {
 			t.Errorf("%s: %+v, error %v", name, got, err)

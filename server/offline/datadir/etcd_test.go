@@ -48,9 +48,9 @@ func TestReadRestore(t *testing.T) {
 		"database is missing": {map[string][]byte{firstSegment: segment}, NoDatabase},
 	} {
 		dir := t.TempDir()
-		d := Dirs{FS: disk.OS{}, Data: dir, WAL: filepath.Join(dir, "separate")}
+		d := At(disk.OS{}, dir, filepath.Join(dir, "separate"))
 		for file, content := range c.files {
-			file = filepath.Join(d.Folder(), file)
+			file = filepath.Join(d.Folder.Files, file)
 			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, content, 0o600)); err != nil {
 				t.Fatal(err)
 			}

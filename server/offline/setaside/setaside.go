@@ -1,7 +1,7 @@
 // Package setaside finds and deletes the old data that recovery keeps in a member's directories.
 //
 // A rejoin moves old data to set-aside/N, and the recover and restore commands move old data to
-// before-recovery/N. With a separate WAL directory, both directories hold a part under the same
+// before-recovery/N. The folder "member" and the WAL directory each hold a part under the same
 // name. A member never reads these directories again, so they can be deleted while it runs.
 package setaside
 
@@ -39,7 +39,7 @@ type Copy struct {
 	Modified time.Time `json:"modified"`
 }
 
-// List returns the copies in a member's directories, ordered by name. walDir may be empty.
+// List returns the copies in a member's directories, ordered by name. dataDir has the snapshots, and walDir may be empty.
 func List(dataDir, walDir string) ([]Copy, error) {
 	var copies []Copy
 	for _, root := range roots(dataDir, walDir) {
@@ -77,14 +77,16 @@ func TotalBytes(copies []Copy) (total int64) {
 	return total
 }
 
-// roots returns the distinct directories of a member.
-func roots(dataDir, walDir string) []string {
-	data, _ := os.Stat(dataDir) // the caller's next read reports any error
-	log, _ := os.Stat(walDir)
-	if walDir == "" || os.SameFile(data, log) {
-		return []string{dataDir}
+// roots returns the distinct directories of a member. The subdirectory "wal" has parts from starts without --wal-dir.
+func roots(dataDir, walDir string) (distinct []string) {
+	var seen []os.FileInfo
+	for _, dir := range []string{dataDir, filepath.Join(dataDir, "wal"), walDir} {
+		info, _ := os.Stat(dir) // the caller's next read reports any error
+		if dir != "" && !slices.ContainsFunc(seen, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
+			distinct, seen = append(distinct, dir), append(seen, info)
+		}
 	}
-	return []string{dataDir, walDir}
+	return distinct
 }
 
 // namesIn lists the copies under root. before-recovery/N may contain an earlier set-aside.

@@ -166,7 +166,7 @@ func removal(t *trial) {
 		t.requireProperty(unit, "ActiveState", "inactive")
 		t.requireAbsent(units + "multi-user.target.wants/" + unit)
 	}
-	t.run("ls " + stateDir + "/super " + settingsFile)
+	t.run("ls " + stateDir + "/member/wal/super " + settingsFile)
 
 	t.run("systemctl stop " + stateMount)
 	t.writeFile("/etc/fstab", "")
@@ -181,8 +181,8 @@ func (t *trial) requireAbsent(name string) {
 	t.require(errors.Is(err, os.ErrNotExist), "%s still exists", name)
 }
 
-// upgrade installs the last release as one of three members, and then the package under test. The next boot thus has units
-// that the old package enabled.
+// upgrade installs the last release as one of three members, and then the package under test. It rolls the member back
+// as the manual says, and upgrades the member again. The next boot thus has units that the old package enabled.
 func upgrade(t *trial) {
 	members := t.packaged()
 	m := members[0]
@@ -203,11 +203,28 @@ func upgrade(t *trial) {
 	t.requireProperty(memberUnit, "MainPID", process)
 	t.require(t.run("cat "+settingsFile)+"\n" == settings, "the upgrade has changed %s", settingsFile)
 	t.must(l.add(m, 10))
+	t.restartPackaged(l)
+
+	t.run("dpkg --force-confold --install " + programs + OldPackage)
+	_, err := execute(0, "systemctl restart "+memberUnit)
+	t.require(err != nil, "the last release has started on the moved data")
+	t.writeFile(settingsFile, strings.Replace(settings, stateDir, stateDir+"/member\nwal-dir: "+stateDir+"/member/wal", 1))
+	t.restartPackaged(l)
+
+	t.run("dpkg --force-confold --install " + programs + Package)
+	t.writeFile(settingsFile, settings)
+	t.restartPackaged(l)
+	t.keep(l)
+}
+
+// restartPackaged restarts both units with the installed package, and requires that the member continues with its own data.
+func (t *trial) restartPackaged(l *load) {
 	t.run("systemctl restart " + memberUnit + " " + archiveUnit)
-	m = t.requireReady()
-	t.require(t.run("readlink /proc/"+t.property(memberUnit, "MainPID")+"/exe") == "/usr/bin/holdfast", "the old program still runs")
+	m := t.requireReady()
+	t.require(t.run("readlink /proc/"+t.property(memberUnit, "MainPID")+"/exe") == "/usr/bin/holdfast", "the replaced program still runs")
+	t.require(t.run("ls -A "+stateDir) == "member", "%s has files outside the folder", stateDir)
+	t.requireAbsent(stateDir + "/member/set-aside")
 	t.must(l.add(m, 10))
 	t.must(m.compareWith(l.acks))
 	t.awaitArchived(l)
-	t.keep(l)
 }

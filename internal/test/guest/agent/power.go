@@ -128,7 +128,7 @@ func (t *trial) restartAfter(r recording, members []*member, cuts ...[]cut) {
 		t.verify(t.acksAt(r, c), members...)
 		// In a cluster, a repair or a rejoin would hide a loss.
 		for _, m := range members {
-			_, err := os.Stat(m.dir + "/set-aside")
+			_, err := os.Stat(m.dir + "/member/set-aside")
 			t.require(errors.Is(err, os.ErrNotExist), "%s has set its data aside: %s", m.name, m.said())
 			t.require(!damage.MatchString(m.warnings()), "%s has found damage: %s", m.name, m.said())
 		}

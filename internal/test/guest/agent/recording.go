@@ -57,7 +57,7 @@ func (t *trial) markRenames(r recorder, m *member) {
 	t.must(err)
 	events := os.NewFile(uintptr(fd), "inotify")
 	t.cleanup(func() { events.Close() })
-	for _, dir := range []string{m.dir, m.dir + "/snap"} {
+	for _, dir := range []string{m.dir + "/member/wal", m.dir + "/member/snap"} {
 		_, err := unix.InotifyAddWatch(fd, dir, unix.IN_MOVED_FROM)
 		t.must(err)
 	}

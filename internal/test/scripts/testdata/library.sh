@@ -25,8 +25,11 @@ make_data() {
 }
 
 set_data_aside() {
-	mkdir var/lib/holdfast/set-aside
-	cp -a "$TRIAL/data/var/lib/holdfast" var/lib/holdfast/set-aside/1
+	holdfast recover --set-aside var/lib/holdfast
+	for dir in var/lib/holdfast{,/member,/member/wal}; do # the release and the current build have different layouts
+		[ ! -d $dir/before-recovery ] || mv $dir/before-recovery $dir/set-aside
+	done
+	holdfast import backup.db --name n1 --data-dir var/lib/holdfast
 }
 
 # The archive has a time at which /app/temporary exists. The keys end as they began.
