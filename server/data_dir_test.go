@@ -30,7 +30,7 @@ func TestWALDir(t *testing.T) {
 		t.Errorf("in --wal-dir: %v", names)
 	}
 	for _, pattern := range []string{"*.wal", "super", "LOCK", "*.spare"} {
-		if names := slices.Concat(glob(t, data, pattern), glob(t, data, "member/"+pattern), glob(t, data, "member/wal/"+pattern)); len(names) != 0 {
+		if names := slices.Concat(glob(t, data, pattern), glob(t, data, "member/wal/"+pattern)); len(names) != 0 {
 			t.Errorf("in --data-dir: %v", names)
 		}
 	}

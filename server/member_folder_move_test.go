@@ -231,6 +231,20 @@ func (c moveCase) verifyRevision(m *folderMember, fs disk.FS) error {
 	return nil
 }
 
+// An import that is resumed without its --wal-dir must not leave an empty member.
+func TestMoveResumedWithOtherWALDir(t *testing.T) {
+	t.Parallel()
+	c, m, fs := moveCase{etcd: "restored"}, newFolderMember(t, true), disk.NewMem()
+	c.prepare(m, fs)
+	fs.SetInjector(disk.FailOn(disk.OpMkdir, ".touch", 1, 1, disk.ErrIO))
+	forgot := *m
+	forgot.cfg.WALDir = ""
+	if m.settle(fs) == nil || forgot.settle(fs) == nil {
+		t.Fatal("the import was not interrupted, or was completed without its WAL")
+	}
+	noError(t, m.openOn(fs), c.verifyRevision(m, fs))
+}
+
 // While a part of the data is in each layout, a command would read or replace only one part.
 func TestCommandsRefuseUnfinishedMove(t *testing.T) {
 	t.Parallel()

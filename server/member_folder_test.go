@@ -319,9 +319,22 @@ var folderStories = map[string]func(m *folderMember){
 		m.serves("new", "new")
 		m.keepsEtcdFiles("stopped")
 		m.hasOnlyFolder()
-		if !strings.Contains(log.String(), "etcd-1/member") {
+		if !strings.Contains(log.String(), "member/etcd-1 ") {
 			m.Errorf("the log doesn't name etcd's folder:\n%s", log)
 		}
+	},
+	"etcd still runs after the import": func(m *folderMember) {
+		m.removeFolder()
+		m.addEtcdFiles("stopped")
+		_, err := offline.Import(m.cfg, m.Database(), offline.ImportOptions{Unchecked: true})
+		noError(m.T, err)
+		lock, err := m.FS.Lock(m.Database())
+		noError(m.T, err)
+		if err := startError(m.listening()); !errors.Is(err, datadir.EtcdRuns) {
+			m.Fatalf("the start returned %v", err)
+		}
+		noError(m.T, lock.Close())
+		m.serves("later", "new")
 	},
 	"import into etcd's directory, with the WAL in the folder": func(m *folderMember) {
 		m.removeFolder()

@@ -84,7 +84,7 @@ func (s *starter) tryJoin() error {
 		s.host.Report(reason.Condition{Code: reason.Rejoining, Text: text})
 		return fmt.Errorf("%w\n%s", err, text)
 	default:
-		return fmt.Errorf("%w\nif this member had data, mount its volume at %s; if no cluster is running yet, start all members with --initial-cluster-state=new", err, s.cfg.LogDir)
+		return fmt.Errorf("%w\nif this member had data, mount its volume, on which the WAL is in %s; if no cluster is running yet, start all members with --initial-cluster-state=new", err, s.cfg.LogDir)
 	}
 }
 

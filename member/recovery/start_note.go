@@ -29,7 +29,9 @@ const (
 	startNotePattern = "start-*.json"
 	// folderRecord has the fields of a startNote, and is the only evidence that releases 0.9 and 0.10 have left.
 	folderRecord = "member.json"
-	walInData    = "."
+	// MovedRecord is the name of folderRecord after the move to the folder "member". The name matches startNotePattern.
+	MovedRecord = "start-record.json"
+	walInData   = "."
 )
 
 // DefaultWAL returns the WAL directory of a server without --wal-dir, whose other files are in dir.
@@ -70,11 +72,12 @@ func loadStarts(fs disk.FS, dir, logDir string) (starts []startNote) {
 		if _, err := LoadNote(fs, path.Join(dir, name), &n); err != nil {
 			n = startNote{}
 		}
-		if name == folderRecord && n.Incarnation == 0 {
+		isRecord := name == folderRecord || name == MovedRecord
+		if isRecord && n.Incarnation == 0 {
 			continue
 		}
 		// folderRecord is written before the WAL is opened, so its last boot counts only against a leftover original.
-		if leftover := walPlace(dir, logDir) == walInData && n.WALDir != walInData && n.WALDir != ""; name == folderRecord && !leftover {
+		if leftover := walPlace(dir, logDir) == walInData && n.WALDir != walInData && n.WALDir != ""; isRecord && !leftover {
 			n.Boot = max(n.Boot, 1) - 1
 		}
 		starts = append(starts, n)

@@ -56,8 +56,8 @@ func install(command string, cfg settings.Config, file string, o ImportOptions) 
 	if err := in.checkFolder(); err != nil {
 		return r, err
 	}
-	undo, err := in.makeDirectories()
-	if err != nil {
+	undo := in.dirs.Undo()
+	if err := errors.Join(in.fs.MkdirAll(in.place.Files), in.fs.MkdirAll(in.place.WAL)); err != nil {
 		return r, err
 	}
 	lock, err := wal.Lock(in.fs, in.place.WAL)
@@ -72,23 +72,6 @@ func install(command string, cfg settings.Config, file string, o ImportOptions) 
 	}
 	r.DataDir = in.set.DataDir
 	return r, errors.Join(err, lock.Close())
-}
-
-// makeDirectories creates the place. undo removes the directories that were missing, unless they have data by then.
-func (in *installation) makeDirectories() (undo func(), err error) {
-	created := slices.DeleteFunc([]string{in.dirs.Data, in.place.Files, in.place.WAL}, func(dir string) bool { return !in.dirs.IsFree(dir) })
-	if err := errors.Join(in.fs.MkdirAll(in.place.Files), in.fs.MkdirAll(in.place.WAL)); err != nil {
-		return nil, err
-	}
-	return func() {
-		if slices.Contains(created, in.dirs.Folder.Files) {
-			in.dirs.Unmark()
-		}
-		for _, dir := range slices.Backward(created) {
-			_ = in.fs.Remove(filepath.Join(dir, datadir.LockFile)) // only the WAL directory has the file
-			_ = in.fs.Remove(dir)                                  // fails unless the directory is empty
-		}
-	}, nil
 }
 
 func newInstallation(command string, cfg settings.Config, file string, o ImportOptions) (*installation, error) {
@@ -118,7 +101,7 @@ func (in *installation) checkFolder() error {
 	switch {
 	case err != nil:
 		return err
-	case state == datadir.TwoLayouts:
+	case state == datadir.TwoLayouts, state == datadir.Nested:
 		return refuseFolder(in.dirs, state)
 	case in.command == restoreCommand && (state == datadir.EtcdOnly || state == datadir.EtcdBeside):
 		move, _ := moveEtcdFiles(in.dirs)

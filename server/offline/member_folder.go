@@ -36,6 +36,10 @@ func (f memberFolder) plan() (state datadir.State, restore datadir.Restore, err 
 		restore, err = readSeed(f.Dirs)
 	case datadir.EtcdBeside:
 		err = f.refuseEtcd(errEtcdBeside)
+	case datadir.Movable, datadir.Moving:
+		if f.EtcdRuns() { // etcd would write to the folder, and purge the member's files
+			err = f.refuseEtcd(datadir.EtcdRuns)
+		}
 	default:
 		err = refuseFolder(f.Dirs, state)
 	}
@@ -57,10 +61,7 @@ func (s Startup) checkMemberFolder(f memberFolder) error {
 // fails, the caller calls undo, which removes a new folder that has no data.
 func (s Startup) SettleMemberFolder() (undo func(), err error) {
 	f := folderOf(s.FS, s.Settings)
-	undo = func() {}
-	if f.IsFree(f.Folder.Files) {
-		undo = f.Unmark
-	}
+	undo = f.Undo()
 	state, restore, err := f.plan()
 	if err == nil && state != datadir.Ready {
 		err = s.moveIntoFolder(f, state, restore)
@@ -69,8 +70,8 @@ func (s Startup) SettleMemberFolder() (undo func(), err error) {
 		return nil, err
 	}
 	if err := f.Mark(); err != nil {
-		if _, missing := s.FS.List(f.Folder.Files); missing != nil { // such as a link to a volume that is not mounted
-			return nil, fmt.Errorf("data directory: %w", err)
+		if _, missing := s.FS.List(f.Folder.Files); missing != nil {
+			return nil, fmt.Errorf("cannot create %s; if it is a symbolic link, mount the link's volume: %w", f.Folder.Files, err)
 		}
 		s.Log.Warn("cannot mark the member folder, so etcd and older releases may not refuse it", "data-dir", f.Data, "reason", err.Error())
 	}
@@ -96,8 +97,10 @@ func (s Startup) moveIntoFolder(f memberFolder, state datadir.State, restore dat
 		s.Log.Info("moved the data into the member folder; removing that folder now deletes the data", "dir", f.Folder.Files)
 	}
 	if moved.Etcd != "" {
-		s.Log.Info("kept etcd's folder as the way back to etcd; this member doesn't use that folder",
-			"dir", moved.Etcd, "wal-dir", moved.EtcdWAL)
+		s.Log.Info("kept etcd's files, which this member doesn't use; to return to etcd, give etcd these directories", "data-dir", moved.Etcd, "wal-dir", moved.EtcdWAL)
+	}
+	if moved.Renamed != "" {
+		s.Log.Info("renamed etcd's folder, which this member doesn't use; to return to etcd, make that folder the folder member of etcd's data directory", "dir", moved.Renamed)
 	}
 	if len(moved.OldData) > 0 {
 		s.Log.Warn("the member folder was removed or replaced, so this member was reset; the old data stays until `holdfast set-aside delete` removes it", "old-data", moved.OldData)

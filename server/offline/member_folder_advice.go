@@ -27,8 +27,11 @@ func refuseFolder(d datadir.Dirs, state datadir.State) error {
 	switch state {
 	case datadir.TwoLayouts:
 		return fmt.Errorf("%w: %s has data, and %s has other data in the layout of release 0.10; compare both with holdfast check; "+
-			"to serve the folder's data, run `%s`; to serve the other data, run `mv %[2]s %[5]s`",
-			ErrMemberFolder, folder, shellPath(d.Data), moveCommand(d.Data, d.OlderNames(), d.FreeName(d.Data, "older-")), shellPath(d.FreeName(d.Data, "member-")))
+			"to serve the folder's data, run `%s`; to serve the other data, run `rm -f %[6]s && mv %[2]s %[5]s`",
+			ErrMemberFolder, folder, shellPath(d.Data), moveCommand(d.Data, d.OlderNames(), d.FreeName(d.Data, "older-")), shellPath(d.FreeName(d.Data, "member-")), shellPath(d.Record()))
+	case datadir.Nested:
+		return fmt.Errorf("%w: %s has restored data, but the member's data is in %s; to serve the restored data, repeat the restore into the data directory above that folder; "+
+			"to serve the member's data, run `mv %[2]s %[4]s`", ErrMemberFolder, shellPath(filepath.Join(d.Folder.Files, "member")), folder, shellPath(d.FreeName(d.Folder.Files, "etcd-")))
 	case datadir.FolderOnly:
 		return fmt.Errorf("%w: %s is from release 0.10 or older, which stored the data next to that folder; copy or mount that whole data directory; to start empty, run `rm %s`",
 			ErrMemberFolder, folder, shellPath(d.Marker()))
@@ -71,7 +74,7 @@ func (f memberFolder) refuseEtcd(why error) error {
 		return fmt.Errorf("%w: %s: %w; restore a snapshot into an empty directory; to start without etcd's files, run `%s`", identity.ErrForeign, f.Folder.Files, why, without)
 	}
 	if errors.Is(why, datadir.EtcdRuns) {
-		return fmt.Errorf("%w: %s: %w; stop etcd, then start Holdfast again to get the command that migrates the data", identity.ErrForeign, f.Folder.Files, why)
+		return fmt.Errorf("%w: %s: %w; stop etcd, then start Holdfast again, which prints any command that the migration needs", identity.ErrForeign, f.Folder.Files, why)
 	}
 	beside, purpose := errors.Is(why, errEtcdBeside), "to serve that database"
 	if f.hasData() { // the command is a restore

@@ -69,7 +69,7 @@ func (d *doctor) checkMemory() {
 // checkDiskSize compares the space for the data directory with what the quota needs. The formula is for the WAL and the
 // snapshots together, so a member with --wal-dir isn't checked.
 func (d *doctor) checkDiskSize() {
-	if free, ok := platform.FreeBytes(d.dataDir()); ok && d.config.WALDir == "" {
+	if free, ok := platform.FreeBytes(d.volume(d.dirs().Place().Files)); ok && d.config.WALDir == "" {
 		d.compareDiskSize(free + dirBytes(d.dataDir()))
 	}
 }

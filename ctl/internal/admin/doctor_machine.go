@@ -38,6 +38,14 @@ func forbidden(dirs ...string) string {
 	return ""
 }
 
+// volume returns one of the member's directories, which may be a mount point, or the data directory before the first start.
+func (d *doctor) volume(dir string) string {
+	if _, err := os.Stat(dir); err != nil {
+		return d.dataDir()
+	}
+	return dir
+}
+
 func (d *doctor) checkDisk() {
 	dir := cmp.Or(d.config.WALDir, d.dataDir())
 	info, err := os.Stat(dir)
@@ -52,13 +60,14 @@ func (d *doctor) checkDisk() {
 	if disk.OpenToOthers(info) {
 		d.add(levelWarning, "disk", "other users can access "+dir, "chmod 700 "+cli.Quoted(dir))
 	}
-	if free, ok := platform.FreeBytes(dir); ok && free < freeMin && free > 0 {
-		d.add(levelWarning, "disk", fmt.Sprintf("%s free in %s", cli.BytesText(free), dir), "free some space: on a full disk the member refuses writes")
+	volume := d.volume(d.walDir())
+	if free, ok := platform.FreeBytes(volume); ok && free < freeMin && free > 0 {
+		d.add(levelWarning, "disk", fmt.Sprintf("%s free in %s", cli.BytesText(free), volume), "free some space: on a full disk the member refuses writes")
 	}
 	if file := forbidden(append(d.dirs().Place().List(), dir)...); file != "" {
 		d.add(levelProblem, "disk", "this user cannot read "+file, "run doctor as the member's user. If you already do, the member can't start: chown -R USER "+cli.Quoted(dir))
 	}
-	switch slow, err := timeWrites(dir); {
+	switch slow, err := timeWrites(volume); {
 	case errors.Is(err, os.ErrPermission):
 		d.add(levelProblem, "disk", err.Error(), "run doctor as the member's user. If you already do, the member can't write either")
 	case errors.Is(err, disk.ErrNoSpace):

@@ -83,7 +83,7 @@ var ByCode = map[reason.Code]string{
 		"\nif this member has the right data: " + keepOwnHistory + "\n" + joinTheOthers,
 	reason.Superseded: "to rejoin the others: stop the member, list all members in its --initial-cluster, remove --force-new-cluster if it is set, and run " + SetAside +
 		"\nto keep its data as a separate cluster: stop the member and run holdfast recover DIR" +
-		"\nif it never belonged to that cluster: correct that cluster's member list, and delete DIR/superseded.json",
+		"\nif it never belonged to that cluster: correct that cluster's member list, and delete DIR/member/superseded.json",
 	reason.SwappedDisk: "stop the members concerned and give each its own disk back; holdfast check DIR names the owner of a disk. Don't delete either disk",
 	reason.SplitBrain: "if these are meant to be separate clusters, correct --endpoints. Otherwise stop the clients, run holdfast backup against each side, and choose the side to keep" +
 		"\non each member of the other sides: stop it, list all members in --initial-cluster, remove --force-new-cluster if it is set, and run holdfast recover --set-aside DIR" +

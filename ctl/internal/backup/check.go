@@ -231,7 +231,7 @@ func writeRepair(w io.Writer, c *offline.DataCheck, dir string) {
 	switch c.Verdict {
 	case offline.DataStarts, offline.DataMends:
 		first := ""
-		if free, ok := platform.FreeBytes(cmp.Or(c.WALDir, c.DataDir)); ok && free < wal.SegmentBytesMin {
+		if free, ok := platform.FreeBytes(offline.DataDirs{Data: c.DataDir, Log: c.WALDir}.Place().WAL); ok && free < wal.SegmentBytesMin {
 			first = fmt.Sprintf("free space on its disk, which has %s left; then ", cli.BytesText(free))
 		}
 		fmt.Fprintf(w, "next       %sstart the member as before\n", first)

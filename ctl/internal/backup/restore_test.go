@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -74,8 +75,8 @@ func TestEtcdFolderAdviceWorks(t *testing.T) {
 			for command := range strings.SplitSeq(commands, " && ") {
 				if words := strings.Fields(command); words[0] == "holdfast" {
 					succeeds(t, words[1:]...)
-				} else if err := os.Rename(words[1], words[2]); err != nil { // mv
-					t.Fatal(err)
+				} else if out, err := exec.Command("sh", "-c", command).CombinedOutput(); err != nil {
+					t.Fatalf("%s: %v\n%s", command, err, out)
 				}
 			}
 		}).Addr(0)

@@ -86,7 +86,7 @@ func TestAdviceForSetAsideSnapshot(t *testing.T) {
 	for _, text := range []string{
 		list,
 		strings.ReplaceAll(doctor, " saves", "\n"),
-		expectRun(t, "check "+dirs.args("set-aside/1"), cli.ExitNo),
+		expectRun(t, "check "+dirs.args("member/set-aside/1"), cli.ExitNo),
 		expectRun(t, "check "+filepath.Join(dirs.data, "member", "set-aside/1"), cli.ExitNo),
 	} {
 		expectRun(t, advised(t, text, "salvage"), 0, " 2 keys")

@@ -51,7 +51,7 @@ func TestSetAsideData(t *testing.T) {
 	expectRun(t, "status", 0, "notice for n1", "holdfast set-aside delete")
 	expectRun(t, "doctor -- --data-dir "+dirs, clitest.AnyExit, "notice   set-aside", "holdfast check "+old)
 	expectRun(t, "set-aside list "+dirs, 0, log+"/before-recovery/1")
-	expectRun(t, "check "+old, 0, " 1 key", "set-aside delete "+dirs+" before-recovery/1")
+	expectRun(t, "check "+old, 0, " 1 key", "set-aside delete "+data+"/member --wal-dir "+log+" before-recovery/1")
 	expectRun(t, "check "+old+"/before-recovery/1", 0, " 1 key")
 
 	clitest.Pipe(t, os.DevNull)

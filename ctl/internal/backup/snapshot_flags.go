@@ -71,7 +71,7 @@ func describeIdentityFlags(flags *pflag.FlagSet) {
 	flags.String("config-file", "", "read the member's settings from this file, etcd's or Holdfast's")
 	flags.String("name", preset.Name, "the entry of --initial-cluster whose data is created")
 	flags.String("data-dir", "", "directory that receives the data, and that the member then starts with (default NAME.etcd)")
-	flags.String("wal-dir", "", "directory for the WAL (default: the data directory)")
+	flags.String("wal-dir", "", "directory for the WAL (default: member/wal in the data directory)")
 	flags.String("initial-cluster", "", "all members, NAME=PEER-URL,… (default: only this member)")
 	flags.String("initial-cluster-token", preset.InitialClusterToken, "token that distinguishes the new cluster from others with the same URLs")
 	flags.String("initial-advertise-peer-urls", preset.InitialAdvertisePeerURLs, "URLs at which the other members dial this member, as in --initial-cluster")

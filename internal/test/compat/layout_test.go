@@ -47,6 +47,32 @@ var olderLayoutStories = map[string]func(m *olderMember){
 	"rollback and next upgrade, --wal-dir": rollBackAndUpgrade,
 	"pending reset":                        pendingReset,
 	"pending reset, --wal-dir":             pendingReset,
+	"rollback after a refused first start": func(m *olderMember) {
+		m.SetExtra("--wal-dir=" + m.TempDir())
+		m.refusal(serverBinary)
+		m.SetExtra("--data-dir=" + m.folder)
+		m.refusal(m.release)
+		m.flags = m.rollbackFlags()
+		m.serves(m.release, "old", "old")
+	},
+	"restore during a rollback": func(m *olderMember) {
+		m.upgraded("old")
+		m.flags = m.rollbackFlags()
+		m.serves(m.release, "upgraded", "old")
+		nested := filepath.Join(m.folder, "member")
+		must(m.T, os.RemoveAll(nested))
+		must(m.T, os.Rename(m.restoreElsewhere(), nested))
+		m.follow(m.refusal(serverBinary))
+		m.upgraded("old")
+	},
+	"start with a wrong flag beside the running release": func(m *olderMember) {
+		start(m.T, m.Member)
+		second := newMember(m.T)
+		second.SetExtra("--data-dir="+m.DataDir, "--wal-dir="+m.TempDir())
+		(&olderMember{T: m.T, Member: second}).refusal(serverBinary)
+		stop(m.T, m.Member)
+		m.serves(m.release, "old", "old")
+	},
 	"commands read and move nothing": func(m *olderMember) {
 		m.command(m.release, "recover", m.DataDir)
 		before := m.files()
@@ -147,7 +173,7 @@ func rollBackAndUpgrade(m *olderMember) {
 		m.Fatal("the refused release has changed the directory")
 	}
 	own := m.flags
-	rolledBack := append([]string{"--data-dir=" + m.folder, "--wal-dir=" + filepath.Join(m.folder, "wal")}, own...)
+	rolledBack := append(m.rollbackFlags(), own...)
 	for _, next := range [][]string{rolledBack, own} { // the settings of the next upgrade
 		m.flags = rolledBack
 		m.serves(m.release, "upgraded", "rolled back")
@@ -155,6 +181,10 @@ func rollBackAndUpgrade(m *olderMember) {
 		m.upgraded("rolled back")
 	}
 	m.listsSetAside(false)
+}
+
+func (m *olderMember) rollbackFlags() []string {
+	return []string{"--data-dir=" + m.folder, "--wal-dir=" + filepath.Join(m.folder, "wal")}
 }
 
 func pendingReset(m *olderMember) {

@@ -23,7 +23,9 @@ func TestTokensInMixedCluster(t *testing.T) {
 	tokens := []string{loginAt(t, upgraded), loginAt(t, old)}
 	expectAccepted(t, cluster, tokens)
 	restartWith(t, old, serverBinary)
-	restartWith(t, upgraded, releasedBinary(t))
+	stop(t, upgraded)
+	rollBack(t, upgraded)
+	start(t, upgraded)
 	expectAccepted(t, cluster, tokens)
 }
 

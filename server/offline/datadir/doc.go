@@ -5,6 +5,7 @@
 //	DIR/member/wal/            the WAL, unless the member has --wal-dir
 //	DIR/member/*.json          notes, such as start-7.json
 //	DIR/member/holdfast.json/  a directory that stops releases up to 0.10
+//	DIR/member/LOCK/           a directory that stops those releases if a rollback's settings lack --wal-dir
 //	DIR/member/.touch/         a directory that stops etcd
 //	DIR/member/etcd-1/         etcd's files, if the data began with an import of those files
 //

@@ -142,6 +142,9 @@ func (d Dirs) appliedIndex() (uint64, error) {
 	return applied, err
 }
 
+// EtcdRuns reports whether a process has the folder's database open.
+func (d Dirs) EtcdRuns() bool { return errors.Is(checkStopped(d.Database()), EtcdRuns) }
+
 // checkStopped returns EtcdRuns if a process holds the lock of a database.
 func checkStopped(database string) error {
 	lock, err := disk.ReadOnly{}.Lock(database)

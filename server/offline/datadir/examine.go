@@ -31,6 +31,8 @@ const (
 	EtcdBeside
 	// TwoLayouts: each layout has data.
 	TwoLayouts
+	// Nested: a restore with the settings of a rollback has put another folder into the folder.
+	Nested
 	// FolderOnly: a folder of the older layout was copied without the data.
 	FolderOnly
 	// OtherFolder: the folder of the older layout was replaced by an older copy, or by another member's folder.
@@ -49,6 +51,8 @@ func (d Dirs) Examine() (State, error) {
 		return d.examineOtherFolder()
 	case d.isOlder() && (d.hasDefaultWAL() || HasSnapshots(d.FS, d.Folder.Files)):
 		return TwoLayouts, nil
+	case d.hasNestedRestore():
+		return Nested, nil
 	case d.hasDatabase() && d.databaseHasData():
 		return EtcdBeside, nil
 	case d.isOlder():
@@ -85,6 +89,16 @@ func (d Dirs) examineOtherFolder() (State, error) {
 		return Movable, nil
 	}
 	return Ready, nil
+}
+
+// hasNestedRestore examines the folder as the data directory of the older layout, which it is during a rollback.
+func (d Dirs) hasNestedRestore() bool {
+	rolledBack := Dirs{FS: d.FS, Data: d.Folder.Files, Folder: Place{d.in("member"), d.Folder.WAL}, Older: d.Folder}
+	if !d.isDir(rolledBack.Folder.Files) {
+		return false
+	}
+	state, _ := rolledBack.examineOtherFolder() // an unreadable marker is a directory, or proves nothing
+	return state == Seeded || state == EtcdOnly || state == EtcdBeside || rolledBack.isDir(rolledBack.Marker())
 }
 
 // databaseHasData is false for the empty database that etcd creates before it refuses a WAL of Holdfast's, and for an

@@ -102,10 +102,9 @@ func (d Dirs) has(dir, name string) bool {
 	return slices.Contains(names, name)
 }
 
-// IsFree reports whether nothing has the path. A link to a volume that is not mounted isn't free.
-func (d Dirs) IsFree(name string) bool {
-	_, err := d.FS.List(name)
-	return errors.Is(err, disk.ErrNotExist) && !d.has(filepath.Dir(name), filepath.Base(name))
+// isFree reports whether nothing has the path. A link to a volume that is not mounted isn't free.
+func (d Dirs) isFree(name string) bool {
+	return !d.isDir(name) && !d.has(filepath.Dir(name), filepath.Base(name))
 }
 
 // HasWAL is also true for an unreadable WAL, which recovery reports or repairs.
@@ -153,8 +152,7 @@ func (d Dirs) Mark() error {
 			return err
 		}
 	}
-	// Scripts take a missing member/wal for a lost disk, so that directory exists even with --wal-dir.
-	for _, dir := range []string{d.Marker(), d.in(etcdGuard), d.defaultWAL()} {
+	for _, dir := range d.markDirs() {
 		if err := d.FS.MkdirAll(dir); err != nil {
 			return err
 		}
@@ -165,18 +163,32 @@ func (d Dirs) Mark() error {
 	return recovery.SaveNote(d.FS, path.Join(d.Marker(), "README"), markerText)
 }
 
-// Unmark removes a folder that has only the results of Mark and of a lock. After a failed first start or import,
-// scripts and etcdutl then find the data directory as it was.
-func (d Dirs) Unmark() {
-	inFolder, _ := d.FS.List(d.Folder.Files) // nothing is removed from an unreadable directory
-	inWAL, _ := d.FS.List(d.defaultWAL())
-	isData := func(name string) bool {
-		return !slices.Contains([]string{markerName, etcdGuard, "wal", LockFile}, name)
+// markDirs returns the directories that Mark creates. Scripts take a missing member/wal for a lost disk, so that
+// directory exists even with --wal-dir.
+func (d Dirs) markDirs() []string {
+	dirs := []string{d.Marker(), d.in(etcdGuard), d.defaultWAL()}
+	if d.Folder.WAL != d.Folder.Files {
+		dirs = append(dirs, d.in(LockFile))
 	}
-	if slices.ContainsFunc(slices.Concat(inFolder, inWAL), isData) || d.HasWAL(d.Folder.WAL) {
-		return
-	}
-	for _, name := range []string{"wal/" + LockFile, "wal", etcdGuard, markerName + "/README", markerName, ""} {
-		_ = d.FS.Remove(d.in(name)) // a name that stays does no harm
+	return dirs
+}
+
+// Undo returns a function that removes the directories and locks that were created since the call, unless there is
+// data by then. After a failed first start or import, scripts and etcdutl thus find the data directory as it was.
+func (d Dirs) Undo() func() {
+	created := slices.Concat([]string{d.Data, d.Folder.Files, d.Folder.WAL}, d.markDirs(),
+		[]string{path.Join(d.Marker(), "README"), path.Join(d.Folder.WAL, LockFile)})
+	created = slices.DeleteFunc(created, func(name string) bool { return !d.isFree(name) })
+	return func() {
+		names, _ := d.FS.List(d.Folder.Files) // nothing can be removed from an unreadable directory
+		isData := func(name string) bool {
+			return !slices.Contains([]string{markerName, etcdGuard, "wal", LockFile, "lost+found"}, name)
+		}
+		if slices.ContainsFunc(names, isData) || d.HasWAL(d.Folder.WAL) || d.HasWAL(d.defaultWAL()) {
+			return
+		}
+		for _, name := range slices.Backward(created) {
+			_ = d.FS.Remove(name) // fails unless a directory is empty
+		}
 	}
 }

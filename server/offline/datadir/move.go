@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"syscall"
@@ -38,14 +39,16 @@ type move struct {
 	DropSeed bool   `json:"drop_seed,omitempty"`
 	Reset    bool   `json:"reset,omitempty"`
 	Import   bool   `json:"import,omitempty"`
-	// WALInPlace is true if member/wal had a WAL before the move. A second WAL must not overwrite that WAL.
+	// WALInPlace is true if member/wal was in use before the move. A second WAL must not overwrite its files.
 	WALInPlace bool `json:"wal_in_place,omitempty"`
 }
 
 // Moved says where a move has put the files that the member doesn't use.
 type Moved struct {
-	// Etcd is etcd's folder; "" if there were no such files.
+	// Etcd is a data directory for etcd, with etcd's files; "" if there were no such files.
 	Etcd string
+	// Renamed is etcd's folder, if only etcd's user may write to that folder.
+	Renamed string
 	// EtcdWAL has the segments that etcd had in the member's --wal-dir; "" if there were none.
 	EtcdWAL string
 	// OldData is the data that a reset or an import has set aside.
@@ -67,14 +70,17 @@ func (p Place) Locked(fs disk.FS, f func() error) error {
 // Move brings directories in a state from Movable to EtcdOnly into state Ready. For an import, build writes the new
 // data to recovery.Prepared of the folder.
 func (d Dirs) Move(state State, build func() error) (moved Moved, err error) {
-	if d.Older.WAL != d.Folder.WAL && d.has(d.Older.WAL, LockFile) {
-		lock, err := wal.Lock(d.FS, d.Older.WAL)
+	if d.Folder.Files == d.Data {
+		return moved, errors.New("the move was interrupted: start the member with its original --data-dir")
+	}
+	for _, dir := range d.otherLocks() {
+		lock, err := wal.Lock(d.FS, dir)
 		if err != nil {
 			return moved, err
 		}
 		defer lock.Close()
 	}
-	closed, err := d.renameClosedFolder(state)
+	renamed, err := d.renameClosedFolder(state)
 	if err != nil {
 		return moved, err
 	}
@@ -88,15 +94,32 @@ func (d Dirs) Move(state State, build func() error) (moved Moved, err error) {
 		}
 		return err
 	})
-	if closed != "" {
-		moved.Etcd = closed
-	}
+	moved.Renamed = renamed
 	return moved, err
 }
 
-// renameClosedFolder moves a folder of etcd's that only etcd's user can enter, and returns the folder's new path or "".
+// otherLocks returns the directories in which a running member of an older release may hold its lock. This start's
+// --wal-dir may be wrong.
+func (d Dirs) otherLocks() []string {
+	var last record
+	_, _ = recovery.LoadNote(d.FS, d.Record(), &last) // the record may be missing
+	dirs := []string{d.Data}
+	if filepath.IsAbs(last.WALDir) && !sameDir(last.WALDir, d.Data) {
+		dirs = append(dirs, last.WALDir)
+	}
+	return slices.DeleteFunc(dirs, func(dir string) bool { return sameDir(dir, d.Folder.WAL) || !d.has(dir, LockFile) })
+}
+
+// renameClosedFolder moves a folder of etcd's to which only etcd's user may write, and returns the folder's new path or "".
 func (d Dirs) renameClosedFolder(state State) (string, error) {
-	if _, err := d.FS.List(d.Folder.Files); state != Movable || !errors.Is(err, fs.ErrPermission) {
+	if state != Movable || d.SharesFolder() || !d.hasDatabase() {
+		return "", nil
+	}
+	probe, err := d.FS.Create(d.in(moveNote + ".tmp")) // recovery.SaveNote replaces the file
+	if err == nil {
+		return "", probe.Close()
+	}
+	if !errors.Is(err, fs.ErrPermission) {
 		return "", nil
 	}
 	// A rename to another directory would need the permission to write to the folder.
@@ -124,7 +147,7 @@ func (d Dirs) begin(state State, build func() error) (m move, err error) {
 	if now, err := d.Examine(); err != nil || now != state {
 		return m, errors.Join(err, fmt.Errorf("another process has changed %s: start the member again", d.Data))
 	}
-	m = move{Reset: state == Removed, Import: build != nil, WALInPlace: d.HasWAL(d.defaultWAL())}
+	m = move{Reset: state == Removed, Import: build != nil, WALInPlace: d.usedDefaultWAL()}
 	if !d.ownsFolder() {
 		n, err := d.loadOlderNotes()
 		if err != nil {
@@ -144,6 +167,12 @@ func (d Dirs) begin(state State, build func() error) (m move, err error) {
 		}
 	}
 	return m, recovery.SaveNote(d.FS, d.in(moveNote), m)
+}
+
+// usedDefaultWAL reports whether member/wal has a WAL, or set-aside WALs.
+func (d Dirs) usedDefaultWAL() bool {
+	names, _ := d.FS.List(d.defaultWAL()) // the directory may be missing
+	return d.HasWAL(d.defaultWAL()) || slices.ContainsFunc(names, isOlderDir)
 }
 
 // complete performs steps 3 to 7.
@@ -171,7 +200,11 @@ func (d Dirs) complete(m move) (moved Moved, err error) {
 	if err := d.moveTree("", walHome); err != nil {
 		return moved, err
 	}
-	if m.Reset || m.Import && d.HasWAL(recovery.Prepared(d.Folder.WAL)) {
+	prepared := m.Import && HasSnapshots(d.FS, recovery.Prepared(d.Folder.Files))
+	if prepared && !d.HasWAL(recovery.Prepared(d.Folder.WAL)) {
+		return moved, fmt.Errorf("the interrupted import has its WAL elsewhere than in %s: start the member with the --wal-dir of its previous start", d.Folder.WAL)
+	}
+	if m.Reset || prepared {
 		if moved.OldData, err = recovery.StartOver(d.FS, d.Folder.List()...); err != nil {
 			return moved, err
 		}
@@ -205,7 +238,7 @@ func (d Dirs) keepEtcdFiles(dir string) (moved Moved, err error) {
 	if d.has(dir, "wal") {
 		moved.EtcdWAL = path.Join(dir, "wal")
 	}
-	moved.Etcd = path.Join(dir, "member")
+	moved.Etcd = dir
 	return moved, nil
 }
 
@@ -256,9 +289,13 @@ func (d Dirs) moveFiles(from, to string, selected func(name string) bool) error 
 		return err
 	}
 	for _, name := range names {
-		err := d.FS.Rename(path.Join(from, name), path.Join(to, name))
+		source, target := path.Join(from, name), path.Join(to, name)
+		if source == d.Record() { // after a rollback, the folder is the data directory, and has no marker
+			target = path.Join(to, recovery.MovedRecord)
+		}
+		err := d.FS.Rename(source, target)
 		if platform.Is(err, syscall.EXDEV) {
-			err = d.moveByCopy(path.Join(from, name), path.Join(to, name))
+			err = d.moveByCopy(source, target)
 		}
 		if err != nil {
 			return err

@@ -27,7 +27,7 @@ const recordName = "member.json"
 
 // isOlderDir reports whether a directory of that name belongs to the older layout.
 func isOlderDir(name string) bool {
-	return name == replica.SnapshotDir || name == "set-aside" || name == "before-recovery"
+	return slices.Contains([]string{replica.SnapshotDir, "snap.incoming", "set-aside", "before-recovery"}, name)
 }
 
 // isOlderNote reports whether a file of that name, other than the WAL's, belongs to the older layout.
@@ -88,6 +88,8 @@ type record struct {
 	// Incarnation and Boot describe the WAL at the record's last update.
 	Incarnation raft.Incarnation `json:"incarnation,omitzero"`
 	Boot        uint64           `json:"boot,omitzero"`
+	// WALDir is the absolute path of a separate WAL directory.
+	WALDir string `json:"wal_dir,omitempty"`
 	// Importing takes this record's place as soon as the WAL has its incarnation.
 	Importing *record `json:"importing,omitempty"`
 	// Unused identifies etcd's database after an import into etcd's data directory. All other fields are then zero.
