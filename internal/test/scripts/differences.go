@@ -24,6 +24,12 @@ var differences = []difference{{
 	`/sigkill/holdfast (lock|elect) .*busy`, `^survivor .*`, `^$`,
 	"A step of the killed holder's job ran beside the next holder's job.",
 }, {
+	`holdfast (recover|restore|set-aside) `, `^(out|json) .*var/lib/holdfast/(before-recovery|set-aside)/.*`, `^(out|json) .*var/lib/holdfast/member/(wal/)?(before-recovery|set-aside)/.*`,
+	"Outside the folder member, set-aside data made etcd's restore jobs fail, and the member then served an empty store.",
+}, {
+	`holdfast wal ls`, `^out (member|member\.json|snap) other N$`, `^$`,
+	"Those were no files of the WAL, which now has a directory of its own.",
+}, {
 	`holdfast config show`, `^out cors: "\*"`, `^out cors: ""`,
 	"With the old default, any web page could read and delete the keys.",
 }, {

@@ -51,6 +51,9 @@ func At(fs disk.FS, dataDir, walDir string) Dirs {
 	d := Dirs{FS: fs, Data: data, Older: Place{data, data}}
 	d.Folder.Files = path.Join(data, "member")
 	root, aside := setaside.Split(absolute(data))
+	if inFolder := path.Join(root, "member", aside); aside != "" && !d.isDir(data) && d.isDir(inFolder) {
+		return At(fs, inFolder, walDir) // DIR/NAME, with the name that `holdfast set-aside list DIR` shows
+	}
 	rolledBack := filepath.Base(data) == "member" && sameDir(walDir, recovery.DefaultWAL(data)) // release 0.10 may have created the data
 	if aside != "" || rolledBack || d.isDir(path.Join(data, markerName)) {
 		d.Folder.Files = data
