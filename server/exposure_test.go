@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/settings"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 func TestOpenPeerPortIsLogged(t *testing.T) {
@@ -66,7 +67,7 @@ func TestRepairReadNamesCertificate(t *testing.T) {
 	t.Parallel()
 	certs := newTestCerts(t)
 	var log syncBuffer
-	c := newCluster(t, 1, overTLS(certs.issue("server", "127.0.0.1"), certs.issue("peer", "127.0.0.1")), func(cfg *Config) {
+	c := newCluster(t, 2, overTLS(certs.issue("server", "127.0.0.1"), certs.issue("peer", "127.0.0.1")), func(cfg *Config) {
 		cfg.Logger = NewLogger(&log, slog.LevelWarn)
 	})
 	certs.issue("n2", "127.0.0.1")
@@ -79,6 +80,15 @@ func TestRepairReadNamesCertificate(t *testing.T) {
 	response.Body.Close()
 	awaitLog(t, &log, "served a repair read", `"remote-addr":"127.0.0.1:`,
 		fmt.Sprintf(`"certificate":"n2, serial %x","first-index":1,"entries":2`, config.Certificates[0].Leaf.SerialNumber))
+}
+
+func TestSingleMemberServesNoRepairRead(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	entries, err := c.members[0].peerClient().Entries(within(t, poll.Limit), c.configs[0].ListenPeerURLs, wal.Wanted{First: 1, Last: 2})
+	if err == nil || !strings.Contains(err.Error(), "no peers") {
+		t.Errorf("%d entries, error %v", len(entries), err)
+	}
 }
 
 func TestDebugPagesHidePasswords(t *testing.T) {

@@ -68,17 +68,36 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 	if err != nil {
 		return &transport.Refusal{Code: transport.RefusedVersion, Reason: err.Error()}, nil
 	}
-	c, report := m.compareHistory(&self, peer, history)
-	refusal := refuse(&self.Raft, &c)
-	if c.relation == Same && self.Removed(peer.From) {
-		refusal = &transport.Refusal{Code: transport.RefusedRemoved, Reason: "member " + peer.From.String() + " was removed from the cluster"}
+	refusal := self.refuseNew(&contact{hello: peer, history: history, relation: Relate(HistoryOf(&self.Raft), history)})
+	if self.Protected && Alone(&self.Raft) {
+		return refusal, nil
 	}
+	c, report := m.compareHistory(&self, peer, history)
 	if refusal == nil {
 		m.accepted = remember(m.accepted, c)
 		report.Priority = peer.Priority
 		report.ElectionTicks = int(min(peer.ElectionMicros/uint64(m.cfg.TickMicros), math.MaxInt32))
 	}
 	return refusal, replica.PeerReportEvent{Report: report}
+}
+
+// refuseNew returns the reason to refuse a new connection with the peer c, or nil.
+func (s *Self) refuseNew(c *contact) *transport.Refusal {
+	id := c.hello.From
+	switch {
+	case c.relation == Same && s.Removed(id):
+		return &transport.Refusal{Code: transport.RefusedRemoved, Reason: "member " + id.String() + " was removed from the cluster"}
+	case c.relation == Same && Alone(&s.Raft):
+		return &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: fmt.Sprintf("member %v has no peers, and doesn't list member %v", s.Raft.ID, id)}
+	}
+	return refuse(&s.Raft, c)
+}
+
+// Alone reports whether a member has no peers. Such a member needs no other process, so it accepts no peer connection
+// and serves no repair read. A rejoined member that replays the configurations of its earlier disk is not alone.
+func Alone(st *raft.Status) bool {
+	members := st.Config.Config.Members
+	return len(members) == 1 && members[0].ID == st.ID && members[0].Incarnation == st.Incarnation && st.Config.At.Index <= st.Commit
 }
 
 // tooOld is the reason to refuse a peer of release 0.7 or older, whose Hello has no election timeout. Such a peer lacks
@@ -114,7 +133,9 @@ func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *Hist
 // a different cluster ID or because it expected another member at this address. Tick may then request the peer's
 // member list, to learn whether the peer's cluster lists this member.
 func (m *Monitor) OtherCluster(self Self, peer transport.Hello) {
-	m.foreignPeers = remember(m.foreignPeers, contact{hello: peer, relation: Foreign, seen: self.Now})
+	if !self.Protected || !Alone(&self.Raft) {
+		m.foreignPeers = remember(m.foreignPeers, contact{hello: peer, relation: Foreign, seen: self.Now})
+	}
 }
 
 // refuse returns the reason to refuse the peer c, or nil to accept it. st is this member's Raft status. The histories

@@ -125,6 +125,12 @@ func TestQuorumStopsOnlyTheSoleVoterThatItLists(t *testing.T) {
 		if errors.Is(err, ErrWithdrawn) != c.stops {
 			t.Errorf("a quorum lists %s: %v", name, err)
 		}
+		m, self = running(t, log)
+		self.Protected = true
+		m.OtherCluster(self, transport.Hello{From: 7, To: raft.NodeID(c.dialled.ID), URLs: "http://n7"})
+		if ask := m.Tick(self).Ask; len(ask) > 0 {
+			t.Errorf("a protected member asks %v", ask)
+		}
 	}
 }
 
@@ -170,5 +176,20 @@ func TestStateHashesNeedProofOfOneHistory(t *testing.T) {
 		if refusal != nil || m.Trusts(self, 2) != c.trusted {
 			t.Errorf("%s: refusal %v, want trusted = %t", name, refusal, c.trusted)
 		}
+	}
+}
+
+func TestMemberWithoutPeersAcceptsNoPeer(t *testing.T) {
+	config := raft.Configuration{Members: []raft.Member{{ID: 1, Incarnation: 1, Voter: true, Address: "http://n1"}}}
+	m, self := running(t, testLog{}.add(raft.Entry{Term: 1, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, config)}, 10))
+	history := HistoryOf(&self.Raft)
+	history.Disk = Disk{9, 9}
+	hello := transport.Hello{ElectionMicros: 1e6, From: 9, Incarnation: 9, History: history.Encode()}
+	if refusal, report := m.CheckPeer(self, hello); refusal == nil || report == nil {
+		t.Errorf("a member without peers: refusal %v, report %v", refusal, report)
+	}
+	self.Raft.Incarnation++
+	if refusal, _ := m.CheckPeer(self, hello); refusal != nil {
+		t.Errorf("a rejoined founder that replays its first configuration refuses the leader: %v", refusal)
 	}
 }

@@ -20,6 +20,7 @@ type authState struct {
 	file   *tokenFile    // set by Open; nil unless the tokens are simple
 	wake   chan struct{} // see wakeTokenFile
 
+	certificates bool          // the client port requires a certificate
 	openPeerURLs []string      // see reason.OpenPeerURLs
 	warnedOf     atomic.Uint64 // the view's EnabledAt at the last warning of openPeerURLs
 }
@@ -43,7 +44,7 @@ func openAuth(set *settings.Settings, log *slog.Logger, lineage func() uint64) (
 	}
 	verifies := set.PeerTLS.TrustedCAFile != "" || set.PeerTLS.ClientCertAuth
 	return &authState{
-		tokens: keeper, ttl: ttl, wake: make(chan struct{}, 1),
+		tokens: keeper, ttl: ttl, wake: make(chan struct{}, 1), certificates: set.RequiresCertificates(),
 		openPeerURLs: reason.OpenPeerURLs(settings.URLStrings(set.ListenPeer), verifies),
 	}, nil
 }
@@ -55,6 +56,9 @@ func (m *Member) lineage() uint64 {
 	}
 	return 0
 }
+
+// protected reports whether clients need a login or a certificate.
+func (m *Member) protected() bool { return m.auth.certificates || m.Auth().Enabled() }
 
 // authChanged implements replica.Config.AuthChanged.
 func (m *Member) authChanged(view *auth.View) {

@@ -40,7 +40,7 @@ func (m *Member) withMonitor(f func(*recovery.Monitor, recovery.Self)) {
 	defer m.monitor.mu.Unlock()
 	f(m.monitor.rules, recovery.Self{
 		Now: time.Since(m.monitor.began), Raft: *m.published.raft.Load(), Alarms: *m.published.alarms.Load(),
-		Serving: m.monitor.serving.Load(), Removed: m.published.removed,
+		Serving: m.monitor.serving.Load(), Removed: m.published.removed, Protected: m.protected(),
 	})
 }
 

@@ -2,11 +2,8 @@ package front
 
 import (
 	"net"
-	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/internal/detour"
-	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 // ServeDetour serves gRPC on a connection from the peer port, on which a stranded member sends its clients' writes
@@ -20,16 +17,6 @@ func (f *Front) ServeDetour(conn net.Conn, verified bool) {
 }
 
 func (f *Front) newReceiver() *detour.Receiver {
-	required := requiresCertificates(f.set)
+	required := f.set.RequiresCertificates()
 	return &detour.Receiver{Log: f.log, NeedsCertificate: func() bool { return required && !f.member.Auth().Enabled() }}
-}
-
-// requiresCertificates reports whether the client port keeps out other machines' clients that have no certificate. A
-// plain URL on loopback beside the https URLs admits no such client. Any other plain URL admits them all, so a refused
-// detour would protect nothing.
-func requiresCertificates(set *settings.Settings) bool {
-	verifies := set.ClientTLS.ClientCertAuth || set.ClientTLS.TrustedCAFile != ""
-	secured := slices.ContainsFunc(slices.Concat(set.ListenClient, set.ListenHTTP), settings.IsTLS)
-	open := reason.OpenPeerURLs(settings.URLStrings(set.ListenClient), verifies)
-	return verifies && secured && len(open) == 0
 }

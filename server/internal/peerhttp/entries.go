@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -30,6 +31,15 @@ type Intact interface {
 	NewestSnapshot() (*snapshot.Sender, error)
 	// Outvoted is closed once the member's state is known to differ from the majority's.
 	Outvoted() <-chan struct{}
+}
+
+// serveRepair handles a repair read at a running member.
+func (h *handler) serveRepair(w http.ResponseWriter, r *http.Request, reads *ReadLog) {
+	if st := h.member.Status().Raft; recovery.Alone(&st) {
+		http.Error(w, "this member has no peers, so it serves no repair read", http.StatusForbidden)
+		return
+	}
+	serveIntact(w, r, h.set.Cluster, h.member, reads)
 }
 
 // serveIntact handles requests for entriesPath and snapshotPath. It rejects requests from other clusters.

@@ -65,7 +65,7 @@ func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *C
 	mux.HandleFunc(membersPath, h.serveMembers)
 	mux.HandleFunc(readmitPath, h.serveReadmit)
 	for _, path := range []string{entriesPath, snapshotPath} {
-		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { serveIntact(w, r, set.Cluster, member, &p.reads) })
+		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { h.serveRepair(w, r, &p.reads) })
 	}
 	mux.HandleFunc(statesPath, h.serveStates)
 	mux.HandleFunc(memoryPath, h.serveMemory)

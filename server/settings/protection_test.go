@@ -1,28 +1,26 @@
-package front
+package settings
 
 import (
 	"net/url"
 	"strings"
 	"testing"
-
-	"github.com/holdfast-db/holdfast/server/settings"
 )
 
 func TestRequiresCertificates(t *testing.T) {
-	demand, ca := settings.TLS{ClientCertAuth: true}, settings.TLS{TrustedCAFile: "ca.crt"}
+	demand, ca := TLS{ClientCertAuth: true}, TLS{TrustedCAFile: "ca.crt"}
 	for _, c := range []struct {
 		urls string
-		tls  settings.TLS
+		tls  TLS
 		want bool
 	}{
 		{"https://192.0.2.1:2379", demand, true},
 		{"https://192.0.2.1:2379", ca, true},
-		{"https://192.0.2.1:2379", settings.TLS{}, false},
+		{"https://192.0.2.1:2379", TLS{}, false},
 		{"https://192.0.2.1:2379 http://127.0.0.1:2379 unix://socket", demand, true},
 		{"https://192.0.2.1:2379 http://192.0.2.1:2379", demand, false},
 		{"http://127.0.0.1:2379", demand, false},
 	} {
-		set := &settings.Settings{}
+		set := &Settings{}
 		set.ClientTLS = c.tls
 		for text := range strings.FieldsSeq(c.urls) {
 			u, err := url.Parse(text)
@@ -31,7 +29,7 @@ func TestRequiresCertificates(t *testing.T) {
 			}
 			set.ListenClient = append(set.ListenClient, u)
 		}
-		if got := requiresCertificates(set); got != c.want {
+		if got := set.RequiresCertificates(); got != c.want {
 			t.Errorf("%s with %+v: %t", c.urls, c.tls, got)
 		}
 	}
