@@ -34,4 +34,52 @@
 // Hellos have the Duplex flag. An acceptor clears that flag if it lists only https URLs for the
 // dialer, but the connection lacks TLS ([Table.Welcome]). The dialer then sends requests, the acceptor
 // only responds, and a member accepts only the process that it reaches by dialing.
+//
+// # Keeping strangers out
+//
+// A stranger is a process that can connect to a peer port, but reads no traffic, has no member's disk, and responds at
+// no listed URL. Confirmation doesn't stop a stranger, which can report any state. If clients need a login or a
+// certificate, the [Keyring] therefore closes the port to every process that it doesn't trust.
+//
+// Each data directory has an Ed25519 key pair. A dialer's Hello carries a challenge, and two Proofs precede the response:
+//
+//	dialer                                acceptor
+//	  ── Hello: challenge ──────────────────▶
+//	  ◀───── Proof: key, challenge, signature
+//	  ── Proof: key, signature, grant ──────▶     only now does the Hello have any effect
+//	  ◀───────────────────── Hello or Refusal
+//
+// A member trusts a key as the key of member M, and pins that key, in four cases:
+//
+//  1. The member has met the key by dialing one of M's listed URLs. The member then also grants M an endorsement, which is
+//     a signature of M's ID and key. M stores its endorsements, and shows them to all its peers.
+//  2. M shows an endorsement that a pinned key has signed. This case serves one-way links, relays, moves, and a lagging
+//     member whose leader is unlisted: an endorsement remains valid while its signer is down.
+//  3. The member is starting, and has found the key in the [Introduction] of a peer that it has dialed. An empty disk
+//     learns in this way that the port is closed, before the disk holds any data.
+//  4. The operator has named the key (KeyConfig.Admit).
+//
+// A closed port gives a stranger nothing, for these reasons:
+//
+//   - No stranger's key is trusted. Cases 1 and 3 begin with a dial of a listed URL, where no stranger responds. Case 2
+//     needs a signature, which a member grants only in case 1. The rest follows by induction on the order of the pins.
+//     An open port pins keys by the same rules, so an earlier connection earns no trust, and ends when the port closes.
+//   - A stranger can't borrow a member's proof. A signature covers both challenges, so it can't be replayed, and the
+//     signer's role, so it can't be reflected. A member may dial a stranger at a URL that is no longer listed, and the
+//     stranger could forward that connection to the real peer. A signature therefore covers both IDs and the dialed URL,
+//     and a closed acceptor signs only for its own URLs. Relayed and called-back connections have no URL, but a member
+//     opens them only through a trusted connection.
+//   - Every input needs trust: frames, snapshots, the history and addresses in a Hello, a Refusal, repair reads, hashes,
+//     and the callers of a waiting member. A readmission needs no proof, because the peer fetches the request from the listed URL.
+//   - A removed member is a stranger to every member that has applied the removal: its key and its endorsements are
+//     void. It still gets the Refusal that reports its removal. No other key changes, so no absent member is stranded.
+//
+// A member closes its port once it serves protected clients and has pinned a key of every listed peer, or once a trusted
+// peer has closed its own port. Release 0.10 has no key, and so keeps the ports open. The decision is stored, and a new
+// member doesn't undo it. Only the end of the protection, or KeyConfig.Off, opens the port again.
+//
+// A dial of a listed URL needs no key at the other end, and replaces the pin. A lost key therefore heals at the next
+// dial. The price is that a process that has taken over M's URL is trusted as M until M is removed.
+//
+// The alternative, one secret for the cluster, needs an agreement on that secret, and a rotation after each removal.
 package peering
