@@ -8,16 +8,19 @@ import (
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
-// Only the second member listens beyond loopback, and the commands are given only the first member's endpoint.
+// Two members listen beyond loopback, but only the second member keeps its port open, and the commands are given only the first member's endpoint.
 func TestOpenPeerPortWarnings(t *testing.T) {
-	cluster := servertest.Start(t, 2, func(c *server.Config) {
+	cluster := servertest.Start(t, 3, func(c *server.Config) {
 		c.InitialAdvertisePeerURLs = strings.Replace(c.InitialAdvertisePeerURLs, "http:", "https:", 1)
 		c.ListenPeerURLs, c.PeerTLS.Auto = c.InitialAdvertisePeerURLs, true
-		if c.Name == "n2" {
+		if c.Name != "n1" {
 			c.ListenPeerURLs = strings.Replace(c.ListenPeerURLs, "127.0.0.1", "0.0.0.0", 1)
 		}
+		if c.Name == "n2" {
+			c.PeerAdmit = "anyone"
+		}
 	})
-	warning := "no certificate is verified at the peer port of n2 (" + cluster.Config(1).ListenPeerURLs + "): anyone"
+	warning := "no login is needed at the peer port of n2 (" + cluster.Config(1).ListenPeerURLs + "): anyone"
 	t.Setenv("HOLDFAST_ENDPOINTS", cluster.Addr(0))
 	t.Setenv("HOLDFAST_COMMAND_TIMEOUT", "1m")
 	t.Setenv("ETCD_DATA_DIR", t.TempDir())

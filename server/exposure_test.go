@@ -30,6 +30,7 @@ func TestOpenPeerPortIsLogged(t *testing.T) {
 		"CA that isn't used":  {"http://0.0.0.0", verifying, true},
 		"CA without the flag": {"https://0.0.0.0", TLS{CertFile: verifying.CertFile, KeyFile: verifying.KeyFile, TrustedCAFile: verifying.TrustedCAFile}, false},
 		"loopback":            {"http://127.0.0.1", TLS{}, false},
+		"closed by keys":      {"http://0.0.0.0", TLS{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log syncBuffer
@@ -37,10 +38,13 @@ func TestOpenPeerPortIsLogged(t *testing.T) {
 				cfg.Logger, cfg.BcryptCost, cfg.PeerTLS = NewLogger(&log, slog.LevelWarn), 4, test.tls
 				cfg.ListenPeerURLs = strings.Replace(cfg.ListenPeerURLs, "http://127.0.0.1", test.listen, 1)
 				cfg.InitialAdvertisePeerURLs = strings.Replace(cfg.ListenPeerURLs, "0.0.0.0", "127.0.0.1", 1)
+				if name != "closed by keys" {
+					cfg.PeerAdmit = "anyone"
+				}
 			})
 			expect := func(when string, want int) {
 				t.Helper()
-				if got := strings.Count(log.String(), "the peer port verifies no certificate"); test.open && got != want || !test.open && got != 0 {
+				if got := strings.Count(log.String(), "but the peer port is open"); test.open && got != want || !test.open && got != 0 {
 					t.Errorf("%s: %d warnings:\n%s", when, got, &log)
 				}
 			}

@@ -158,7 +158,7 @@ func (s *Server) logRejectedPeer(conn *tls.Conn, err error) {
 
 // peerClient returns a client for the HTTP pages on other members' peer URLs.
 func (s *Server) peerClient() *peerhttp.Client {
-	return &peerhttp.Client{Settings: s.settings, DialTLS: s.tls.DialPeer, TrackTLS: s.tls.TrackPeer, Log: s.log}
+	return &peerhttp.Client{Settings: s.settings, DialTLS: s.tls.DialPeer, TrackTLS: s.tls.TrackPeer, Log: s.log, Keys: s.member.Keys()}
 }
 
 // memberClient is a peerClient that also reaches members over one-way links and relays.

@@ -193,6 +193,9 @@ func (s *sockets) Vet(ours, peer transport.Hello) *transport.Refusal {
 	return s.n.vet(ours, peer)
 }
 
+// VetStranger is never called, because these members have no keys.
+func (s *sockets) VetStranger(transport.Hello) *transport.Refusal { return nil }
+
 func (s *sockets) Dialled(peer raft.NodeID, why *transport.Refusal) {
 	s.n.post(s.n.monitor.Dialled(s.n.self(), peer, why))
 }

@@ -26,9 +26,9 @@ import (
 //	80       82        82+length
 //
 // Starting at the lowest bit, the flags are: Snapshot, EndOnly, EndsEarly, a bit that is always set, whether History is
-// present, Duplex, Unlisted, a bit that is always set, whether Dialed is present, a bit that is always set, and whether
-// Priority and ElectionMicros are present. After config come History, with a u16 length, Dialed (u64), Priority (i32)
-// and ElectionMicros (u64). Unknown flags and trailing bytes are reserved for later versions, and are ignored.
+// present, Duplex, Unlisted, a bit that is always set, whether Dialed is present, a bit that is always set, whether
+// Priority and ElectionMicros are present, and whether Challenge is present. After config come History, with a u16 length, Dialed (u64),
+// Priority (i32), ElectionMicros (u64) and Challenge. Unknown flags and trailing bytes are reserved for later versions, and are ignored.
 const helloBytesMin = 82
 
 // helloProcessBytes is the combined size of the nonce and config fields.
@@ -49,6 +49,7 @@ const (
 	helloDialed
 	helloReadsUnsynced
 	helloPriority
+	helloChallenge
 )
 
 // helloAlways has the capabilities of every member. This package ignores these flags, but release 0.10 reads them.
@@ -58,7 +59,7 @@ const helloAlways = helloTakesAnswers | helloClaimsLocks | helloReadsUnsynced
 // caller must have checked at startup.
 func AppendHello(dst []byte, h Hello) []byte {
 	le := binary.LittleEndian
-	dst = append(slices.Grow(dst, helloBytesMin+len(h.URLs)+helloProcessBytes+2+len(h.History)+8+4+8), helloMagic...)
+	dst = append(slices.Grow(dst, helloBytesMin+len(h.URLs)+helloProcessBytes+2+len(h.History)+8+4+8+len(h.Challenge)), helloMagic...)
 	dst = le.AppendUint32(dst, h.Version)
 	dst = le.AppendUint32(dst, h.flags())
 	dst = le.AppendUint64(dst, h.Cluster)
@@ -84,6 +85,9 @@ func AppendHello(dst []byte, h Hello) []byte {
 	if h.ElectionMicros != 0 {
 		dst = le.AppendUint32(dst, uint32(h.Priority))
 		dst = le.AppendUint64(dst, h.ElectionMicros)
+	}
+	if h.Challenge != (Challenge{}) {
+		dst = append(dst, h.Challenge[:]...)
 	}
 	return dst
 }
@@ -113,6 +117,9 @@ func (h *Hello) flags() uint32 {
 	}
 	if h.ElectionMicros != 0 {
 		flags |= helloPriority
+	}
+	if h.Challenge != (Challenge{}) {
+		flags |= helloChallenge
 	}
 	return flags
 }
@@ -152,6 +159,9 @@ func DecodeHello(b []byte) (Hello, error) {
 			c.fail("election timeout 0")
 		}
 	}
+	if flags&helloChallenge != 0 {
+		copy(h.Challenge[:], c.bytes(len(h.Challenge), "challenge"))
+	}
 	if c.err != nil {
 		return Hello{}, fmt.Errorf("hello: %w", c.err)
 	}
@@ -173,7 +183,7 @@ const (
 	RefusedVersion     RefusalCode = 1 + iota // no version in common
 	RefusedCluster                            // the two members belong to different clusters
 	RefusedMember                             // the acceptor is not the member that the dialer meant to reach
-	RefusedUnknownPeer                        // the dialer is not in the acceptor's address book
+	RefusedUnknownPeer                        // the acceptor has no peers, or doesn't know the dialer's key
 	RefusedSelf                               // a member dialed itself
 	RefusedIncarnation                        // the dialer's disk ID or boot number is not what the acceptor expects
 	RefusedBusy                               // a temporary refusal; the dialer may retry

@@ -38,6 +38,8 @@ const (
 	KindStanding
 	// KindTunnel requests or opens a connection to a member that can't be dialed.
 	KindTunnel
+	// KindProof follows a Hello with a Challenge, and shows that its sender has a private key (see package transport/peering).
+	KindProof
 	kindEnd
 )
 
@@ -46,7 +48,7 @@ func (k Kind) String() string {
 	if k == 0 || k >= kindEnd {
 		return "unknown"
 	}
-	return [...]string{"", "raft", "forward", "forward-reply", "ping", "snapshot", "hello", "refusal", "standing", "tunnel"}[k]
+	return [...]string{"", "raft", "forward", "forward-reply", "ping", "snapshot", "hello", "refusal", "standing", "tunnel", "proof"}[k]
 }
 
 // PayloadMax returns the maximum payload size in bytes of a frame of this kind, or 0 for an unknown
@@ -61,7 +63,7 @@ func (k Kind) PayloadMax() int {
 		return 0
 	case KindSnapshot:
 		return 1 << 20
-	case KindHello, KindRefusal, KindStanding, KindTunnel:
+	case KindHello, KindRefusal, KindStanding, KindTunnel, KindProof:
 		return 4 << 10
 	default:
 		return 0
@@ -137,7 +139,12 @@ type Hello struct {
 	// only if ElectionMicros is not 0.
 	Priority       int32
 	ElectionMicros uint64
+	// Challenge, if not zero, asks the acceptor for a KindProof frame. Only a dialer sets it.
+	Challenge Challenge
 }
+
+// Challenge is a random value that makes a signature valid for only one connection.
+type Challenge [16]byte
 
 // Process identifies one run of a member's process, from start to exit.
 type Process struct {

@@ -61,15 +61,8 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 // returns the reason to refuse the peer, or nil to accept it. If the returned event is not nil, the driver must
 // deliver it to the replica before any of the peer's frames, and must do so even if the peer is refused.
 func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal, replica.Event) {
-	if peer.ElectionMicros == 0 || peer.History == "" {
-		return &transport.Refusal{Code: transport.RefusedVersion, Reason: tooOld(peer.From)}, nil
-	}
-	history, err := DecodeHistory(peer.History)
-	if err != nil {
-		return &transport.Refusal{Code: transport.RefusedVersion, Reason: err.Error()}, nil
-	}
-	refusal := self.refuseNew(&contact{hello: peer, history: history, relation: Relate(HistoryOf(&self.Raft), history)})
-	if self.Protected && Alone(&self.Raft) {
+	history, refusal := self.examine(peer)
+	if history == nil {
 		return refusal, nil
 	}
 	c, report := m.compareHistory(&self, peer, history)
@@ -81,16 +74,30 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 	return refusal, replica.PeerReportEvent{Report: report}
 }
 
-// refuseNew returns the reason to refuse a new connection with the peer c, or nil.
-func (s *Self) refuseNew(c *contact) *transport.Refusal {
-	id := c.hello.From
-	switch {
-	case c.relation == Same && s.Removed(id):
-		return &transport.Refusal{Code: transport.RefusedRemoved, Reason: "member " + id.String() + " was removed from the cluster"}
-	case c.relation == Same && Alone(&s.Raft):
-		return &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: fmt.Sprintf("member %v has no peers, and doesn't list member %v", s.Raft.ID, id)}
+// CheckStranger returns the reason why CheckPeer would refuse a peer, or nil. It has no effect, so the peer needn't be trusted.
+// The reason discloses no more than the member's Roster, and the removal of the given ID.
+func (s *Self) CheckStranger(peer transport.Hello) *transport.Refusal {
+	_, refusal := s.examine(peer)
+	return refusal
+}
+
+// examine returns a peer's history, which is nil if the Hello has no valid history, and the reason to refuse the peer, or nil.
+func (s *Self) examine(peer transport.Hello) (*History, *transport.Refusal) {
+	if peer.ElectionMicros == 0 || peer.History == "" {
+		return nil, &transport.Refusal{Code: transport.RefusedVersion, Reason: tooOld(peer.From)}
 	}
-	return refuse(&s.Raft, c)
+	history, err := DecodeHistory(peer.History)
+	if err != nil {
+		return nil, &transport.Refusal{Code: transport.RefusedVersion, Reason: err.Error()}
+	}
+	c := contact{hello: peer, history: history, relation: Relate(HistoryOf(&s.Raft), history)}
+	switch {
+	case c.relation == Same && s.Removed(peer.From):
+		return history, &transport.Refusal{Code: transport.RefusedRemoved, Reason: "member " + peer.From.String() + " was removed from the cluster"}
+	case c.relation == Same && Alone(&s.Raft):
+		return history, &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: fmt.Sprintf("member %v has no peers, and doesn't list member %v", s.Raft.ID, peer.From)}
+	}
+	return history, refuse(&s.Raft, &c)
 }
 
 // Alone reports whether a member has no peers. Such a member needs no other process, so it accepts no peer connection
@@ -131,9 +138,9 @@ func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *Hist
 
 // OtherCluster records a peer whose incoming connection transport.CheckHello has refused, either because the peer has
 // a different cluster ID or because it expected another member at this address. Tick may then request the peer's
-// member list, to learn whether the peer's cluster lists this member.
+// member list, to learn whether the peer's cluster lists this member. Such a peer has proved no key, so a closed port ignores it.
 func (m *Monitor) OtherCluster(self Self, peer transport.Hello) {
-	if !self.Protected || !Alone(&self.Raft) {
+	if !self.Closed {
 		m.foreignPeers = remember(m.foreignPeers, contact{hello: peer, relation: Foreign, seen: self.Now})
 	}
 }

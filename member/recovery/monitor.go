@@ -37,8 +37,8 @@ type Self struct {
 	Raft raft.Status
 	// Serving is true once this process has begun to accept clients.
 	Serving bool
-	// Protected is true if clients need a login or a certificate. A stranger's Hello then has no effect on a member without peers.
-	Protected bool
+	// Closed is true if the peer port admits only trusted processes (see package transport/peering).
+	Closed bool
 	// Removed reports whether this member has applied the removal of the given peer from the cluster.
 	Removed func(raft.NodeID) bool
 	Alarms  []state.Alarm

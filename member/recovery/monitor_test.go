@@ -126,10 +126,10 @@ func TestQuorumStopsOnlyTheSoleVoterThatItLists(t *testing.T) {
 			t.Errorf("a quorum lists %s: %v", name, err)
 		}
 		m, self = running(t, log)
-		self.Protected = true
+		self.Closed = true
 		m.OtherCluster(self, transport.Hello{From: 7, To: raft.NodeID(c.dialled.ID), URLs: "http://n7"})
 		if ask := m.Tick(self).Ask; len(ask) > 0 {
-			t.Errorf("a protected member asks %v", ask)
+			t.Errorf("a member with a closed port asks %v", ask)
 		}
 	}
 }

@@ -218,6 +218,14 @@ func Prepare(fs disk.FS, dir, logDir string) (empty bool, err error) {
 	return !exists && err == nil, err
 }
 
+// IsNew reports whether a member's directories hold neither data nor a request to rejoin. Any other file there was left
+// by an earlier member.
+func IsNew(fs disk.FS, dir, logDir string) bool {
+	hasWAL, walErr := wal.Exists(fs, logDir)
+	rejoins, noteErr := hasFile(fs, dir, readmissionFile)
+	return !hasWAL && !rejoins && walErr == nil && noteErr == nil && CheckFiles(fs, dir, logDir) == nil
+}
+
 // checkFiles returns the verdict of [CheckFiles], and learns the peers of a member whose WAL no longer lists them.
 func (s *starter) checkFiles() error {
 	err := CheckFiles(s.fs, s.cfg.Dir, s.cfg.LogDir)

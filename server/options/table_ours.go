@@ -27,6 +27,10 @@ func ourNetworkFlags() []Option {
 		{Name: "peer-relay",
 			Help: "Reach a member through a common neighbor if neither can dial the other, and relay such connections for other members.",
 			bind: truth(func(c *server.Config) *bool { return &c.PeerRelay })},
+		{Name: "peer-admit",
+			Help: "If clients need a login or a certificate, the peer port admits only known members. Also admit the members with these comma-separated keys; " +
+				"a member that no peer can dial logs its key. 'anyone' keeps the port open, for a rollback.",
+			bind: text(func(c *server.Config) *string { return &c.PeerAdmit })},
 		{Name: "vouch-peer-url",
 			Help: "Assert that this process, at this advertised peer URL, is the only one that runs as this member. Peers then count the process " +
 				"although some voter is down and they can't dial it, or its URL is new. Use the flag only to regain a quorum, then run 'member update' and remove the flag: " +

@@ -167,6 +167,9 @@ type Config struct {
 	Rejoin string
 	// PeerRelay lets members that can't dial each other connect through a common neighbor.
 	PeerRelay bool
+	// PeerAdmit has comma-separated public keys of members that no peer can dial, which a closed peer port then admits.
+	// The value "anyone" keeps the port open, although clients need a login or a certificate.
+	PeerAdmit string
 	// VouchPeerURL, if set, is one of InitialAdvertisePeerURLs. The operator asserts that no other
 	// process runs as this member, so peers count this process without further checks.
 	VouchPeerURL string

@@ -1,7 +1,12 @@
 package settings
 
 import (
+	"crypto/ed25519"
+	"encoding/hex"
+	"fmt"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
@@ -13,4 +18,26 @@ func (s *Settings) RequiresCertificates() bool {
 	secured := slices.ContainsFunc(slices.Concat(s.ListenClient, s.ListenHTTP), IsTLS)
 	open := reason.OpenPeerURLs(URLStrings(s.ListenClient), verifies)
 	return verifies && secured && len(open) == 0
+}
+
+// admitAnyone is the value of --peer-admit that keeps the peer port open.
+const admitAnyone = "anyone"
+
+// AdmittedPeers returns the keys in --peer-admit. anyone is true if the peer port checks no key, because of that flag or
+// because all its URLs verify certificates.
+func (s *Settings) AdmittedPeers() (keys []string, anyone bool) {
+	plain := slices.ContainsFunc(s.ListenPeer, func(u *url.URL) bool { return !IsTLS(u) })
+	verified := !plain && (s.PeerTLS.ClientCertAuth || s.PeerTLS.TrustedCAFile != "")
+	keys = strings.FieldsFunc(strings.ToLower(s.PeerAdmit), func(r rune) bool { return r == ',' || r == ' ' })
+	return keys, verified || slices.Contains(keys, admitAnyone)
+}
+
+func (s *Settings) checkPeerAdmit() error {
+	keys, _ := s.AdmittedPeers()
+	for _, key := range keys {
+		if public, err := hex.DecodeString(key); key != admitAnyone && (err != nil || len(public) != ed25519.PublicKeySize) {
+			return fmt.Errorf("--peer-admit: %q is not a key; give the 64 hexadecimal digits from the refused member's log, or %q", key, admitAnyone)
+		}
+	}
+	return nil
 }

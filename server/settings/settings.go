@@ -208,7 +208,7 @@ func (s *Settings) parseURLs() (err error) {
 			return err
 		}
 	}
-	return s.checkVouch()
+	return errors.Join(s.checkPeerAdmit(), s.checkVouch())
 }
 
 // The limits on --leader-priority and --force-failover-id.

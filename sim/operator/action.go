@@ -59,6 +59,7 @@ var actions = []action{
 	{"overwrite", anyMachines, 0, offline(each((*machine).overwrite))},
 	{"damage-snapshots", anyMachines, 0, offline(each((*machine).damageSnapshots))},
 	{"damage-entry", anyMachines, 0, offline(each((*machine).damageEntry))},
+	{"lose-keys", anyMachines, 0, offline(each((*machine).loseKeys))},
 	{"set-aside-killed", anyMachines, 0, each((*machine).setAsideKilled)},
 	{"force-unattended", oneMachine, 0, each((*machine).forceUnattended)},
 	{"terminate", anyMachines, 0, each((*machine).terminate)},
@@ -72,6 +73,7 @@ var actions = []action{
 	{"ready", anyMachines, 0, func(w *world, st step) { w.awaitVotes(st.targets) }},
 	{"serves", anyMachines, 0, expect("does not serve", (*machine).serving)},
 	{"refuses", anyMachines, 0, expect("serves", func(m *machine) bool { return !m.serving() })},
+	{"closed", anyMachines, 0, expect("admits a stranger", func(m *machine) bool { return m.serving() && !m.process.admitsStranger() })},
 	{"complete", anyMachines, 0, expect("does not serve every write of the first lineage", (*machine).complete)},
 }
 

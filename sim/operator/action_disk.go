@@ -86,6 +86,11 @@ func (m *machine) restore() {
 
 func (w *world) backupContent() *state.Import {
 	content := state.New(state.Options{}).Content()
+	if w.sequence.auth {
+		for _, change := range authChanges() {
+			w.must(content.Auth.Apply(change))
+		}
+	}
 	for _, a := range w.acks {
 		if w.backup.includes(a.entry) {
 			_, err := content.Store.Put(&mvcc.PutRequest{Key: []byte(a.key)}, nil)

@@ -150,7 +150,7 @@ func (w *world) overdue() *Failure {
 			return failure(onlyReady, "%v reports itself ready, and completes no write", p)
 		}
 		for _, q := range w.rivals(p, 0) {
-			if p.serves && p.mustYield(q) {
+			if p.serves && p.mustYield(q) && p.root().Name == "" { // with authentication, the rival may be a stranger
 				return failure(splitBrain, "%v serves as a sole voter, although the quorum of %v lists it", p, q)
 			}
 			if q.serves && conflicts(p, q) && !q.alarmed() {

@@ -22,7 +22,7 @@ func (p *process) post(ev replica.Event) {
 }
 
 func (p *process) submit(r replica.Request, done func(replica.Reply)) {
-	r.Done = done
+	r.Done, r.Caller = done, p.root()
 	p.post(replica.SubmitEvent{Requests: []*replica.Request{&r}})
 }
 
@@ -94,7 +94,7 @@ func (p *process) runJob(job replica.Job) {
 
 func (p *process) self() recovery.Self {
 	return recovery.Self{
-		Now: p.w.now, Raft: p.Replica.Core.Status(), Serving: p.published,
+		Now: p.w.now, Raft: p.Replica.Core.Status(), Serving: p.published, Closed: p.keys.Closed(),
 		Removed: p.removed, Alarms: p.Replica.Apply.State().Alarms(),
 	}
 }
@@ -134,4 +134,5 @@ func (p *process) tick() {
 	p.sockets.Dismiss(2*electionTimeout, p.removed)
 	p.sockets.Tick()
 	p.saveHome(false)
+	p.reviewKeys()
 }

@@ -31,6 +31,7 @@ var (
 	falseAlarm    = check{sim.Unsafe, "no false alarm"}
 	splitBrain    = check{sim.Unsafe, "sole voter"}
 	forcedWrongly = check{sim.Unsafe, "force"}
+	intrusion     = check{sim.Unsafe, "no stranger"}
 	unavailable   = check{sim.Stuck, "majority serves"}
 	staysOut      = check{sim.Stuck, "reverted member serves"}
 	onlyReady     = check{sim.Stuck, "ready member writes"}

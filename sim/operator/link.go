@@ -32,7 +32,10 @@ func (p *process) openSockets() {
 	if w.sequence.slow {
 		timing.Handshake = func() time.Duration { return w.jitter(handshakeMax) }
 	}
-	config := peering.Config{Vouched: p.vouched, NoRelay: w.sequence.noRelay}
+	config := peering.Config{Vouched: p.vouched, NoRelay: w.sequence.noRelay, Keys: p.keys}
+	if p.keys != nil {
+		p.keys.Open(p.Config.Cluster, p.Config.Member, p.Forced, p.removed)
+	}
 	p.home, config.Home = p.OpenHome()
 	p.sockets = wire.New(p, p.Replica.Core.Raft(), config, timing)
 	p.sockets.SetConfig(p.Config.Member, p.Joined)
@@ -103,8 +106,23 @@ func (p *process) callers() []*process {
 	}
 	return slices.DeleteFunc(p.w.running(), func(q *process) bool {
 		row, _ := q.volume.last.rowAt(p.machine)
-		return row.ID == 0 || row.ID == q.Config.Member || p.moved || !q.canDial(p.machine)
+		return row.ID == 0 || row.ID == q.Config.Member || p.moved || !q.canDial(p.machine) || !p.admitsCaller(q, row.ID)
 	})
+}
+
+// admitsCaller exchanges the proofs with a member that dials p under the given ID while p waits.
+func (p *process) admitsCaller(q *process, id raft.NodeID) bool {
+	if p.keys == nil || slices.Contains(p.proven, q) {
+		return true
+	}
+	hello := q.Hello(id)
+	q.sockets.Table.Greet(&hello, p.url)
+	proofs := wire.Prove(q.keys, p.keys, hello, p.url)
+	admitted := proofs.Refusal == nil && !proofs.Aborted
+	if admitted && p.keys.Closed() {
+		p.proven = append(p.proven, q)
+	}
+	return admitted
 }
 
 func (p *process) Callers() (hellos []transport.Hello) {
@@ -131,6 +149,11 @@ func (p *process) Vet(ours, peer transport.Hello) *transport.Refusal {
 	refusal, ev := p.Monitor.CheckPeer(p.self(), peer)
 	p.post(ev)
 	return refusal
+}
+
+func (p *process) VetStranger(peer transport.Hello) *transport.Refusal {
+	self := p.self()
+	return self.CheckStranger(peer)
 }
 
 func (p *process) Dialled(peer raft.NodeID, why *transport.Refusal) {

@@ -91,6 +91,38 @@ func TestEnumerated(t *testing.T) {
 	}
 }
 
+// Each named sequence must also pass if the peer ports are closed. A sequence with a seed expects one timing, which the setting changes.
+func TestNamedWithAuth(t *testing.T) {
+	t.Parallel()
+	var r Runner
+	for _, n := range named {
+		if s := mustParse(t, n.name); s.seed == 0 {
+			t.Run(n.name, func(t *testing.T) { mustPass(t, &r, s.WithAuth()) })
+		}
+	}
+}
+
+func TestClosedPorts(t *testing.T) {
+	t.Parallel()
+	var r Runner
+	for name, text := range map[string]string{
+		"removals down to one member":              "fresh auth: closed all; remove 3; closed 1,2; remove 2; closed 1; restart 1; closed 1",
+		"restart without a peer":                   "fresh auth: stop all; start 1,2; closed 1,2",
+		"lost keys":                                "fresh auth: lose-keys all; closed all",
+		"lost keys, and a peer is down":            "fresh auth: stop 3; lose-keys 2; closed 1,2; start 3; closed all",
+		"lost keys and a damaged WAL":              "fresh auth: stop 2,3; damage-entry 2; lose-keys 2; start 2; complete 1,2",
+		"one peer dials the new key":               "fresh auth no-relay: block 1>3; lose-keys 3; stop 2; closed 1,3",
+		"wipe while a peer is down":                "fresh auth members=5: stop 5; wipe 2; closed 1,2,3,4",
+		"keys of another cluster on an empty disk": "grown seed=465 auth tiny: recover 2; set-aside 1,2; swap 1,2",
+		"restore":                  "fresh auth: restore all; closed all",
+		"recover":                  "fresh auth: stop all; recover 1; start 1; closed 1; set-aside 2,3; start all; closed all",
+		"a move without an update": "fresh auth: move 3; closed all",
+		"an unlisted leader":       "fresh auth: stop 3; add 4; add 5; remove 1; remove 2; start 3; closed 3,4,5",
+	} {
+		t.Run(name, func(t *testing.T) { mustPass(t, &r, mustParse(t, text)) })
+	}
+}
+
 func TestRandom(t *testing.T) {
 	t.Parallel()
 	var r Runner

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/sim/internal/host"
 	"github.com/holdfast-db/holdfast/sim/internal/wire"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // process is one start of a member. It implements host.World.
@@ -30,6 +31,10 @@ type process struct {
 	out     replica.Output
 	sockets *wire.Endpoint
 	home    *recovery.HomeFile
+
+	keys      *peering.Keyring // nil without the setting "auth"
+	keysSaved uint64           // the version of keys on the disk
+	proven    []*process       // the callers that have proved their keys while this process waits
 
 	published bool   // clients are let in
 	ready     bool   // the last probe's linearizable read succeeded, as /readyz requires
@@ -66,6 +71,7 @@ func (m *machine) start() {
 	checkOpened := w.observeStart(p)
 	p.armFuse()
 	p.later(w.jitter(10*time.Millisecond), func() {
+		p.loadKeys()
 		p.host.Start(m.settings(), m.config(), func(s *recovery.Started, err error) {
 			if err != nil {
 				p.exit(err)
@@ -136,6 +142,7 @@ func (p *process) end(how ending) {
 	w := p.w
 	if how == shutdown && p.Started != nil && !p.tripped {
 		p.saveHome(true)
+		p.saveKeys()
 		if err := p.Started.Close(); err != nil && !p.tripped {
 			w.fail(crashed, "%v cannot close its WAL: %v", p, err)
 		}

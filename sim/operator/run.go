@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 const (
@@ -43,6 +44,7 @@ type Runner struct {
 // and remounts the unmounted volumes one by one.
 func (r *Runner) Run(s Sequence) (result Result) {
 	w := &world{sequence: s, rand: rand.New(rand.NewPCG(s.seed, 0)), trace: r.Trace, benches: &r.benches, rewired: -time.Hour, oracle: newOracle()}
+	w.keysOf = map[raft.NodeID]peering.StoredKeys{}
 	defer func() { result = w.finish(recover()) }()
 	w.build()
 	for _, st := range s.steps {
@@ -95,6 +97,9 @@ func (w *world) build() {
 	}
 	w.machines[0].lead()
 	w.settle()
+	if s.auth {
+		w.enableAuth()
+	}
 	w.backup = w.machines[0].volume.known
 	w.play(step{verb: "copy", targets: all, pause: settle})
 }
@@ -149,6 +154,7 @@ func (w *world) settle() {
 	w.eventually(w.overdue)
 	w.runFor(storeDelay)
 	w.checkHashVotes()
+	w.checkStrangers()
 	w.settled = true
 }
 

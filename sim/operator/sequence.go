@@ -17,6 +17,7 @@ type Sequence struct {
 	start   string
 	members int
 	seed    uint64
+	auth    bool // authentication is enabled, and a stranger tries the peer ports
 	noRelay bool
 	slow    bool // handshakes take time
 	tiny    bool // snapshot thresholds and message sizes
@@ -87,6 +88,9 @@ func (s Sequence) String() string {
 	if s.seed != 0 {
 		head += fmt.Sprint(" seed=", s.seed)
 	}
+	if s.auth {
+		head += " auth"
+	}
 	if s.tiny {
 		head += " tiny"
 	}
@@ -143,6 +147,8 @@ func parseHead(words []string) (Sequence, error) {
 	for _, word := range words[1:] {
 		name, value, _ := strings.Cut(word, "=")
 		switch n, err := strconv.ParseUint(value, 10, 64); {
+		case word == "auth":
+			s.auth = true
 		case word == "tiny":
 			s.tiny = true
 		case word == "wal-dir":
@@ -156,7 +162,7 @@ func parseHead(words []string) (Sequence, error) {
 		case name == "members" && (n == 3 || n == 5):
 			s.members = int(n)
 		default:
-			return s, fmt.Errorf("unknown setting %q: use members=3, members=5, seed=NUMBER, tiny, slow, wal-dir or no-relay", word)
+			return s, fmt.Errorf("unknown setting %q: use members=3, members=5, seed=NUMBER, auth, tiny, slow, wal-dir or no-relay", word)
 		}
 	}
 	return s, nil

@@ -6,8 +6,10 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/sim/internal/schedule"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // world is the state of one run.
@@ -24,7 +26,8 @@ type world struct {
 	machines []*machine
 	backup   *entry // the log that every restore goes back to
 	blocked  dials
-	added    int // members added so far
+	keysOf   map[raft.NodeID]peering.StoredKeys // the last keys that each member has stored
+	added    int                                // members added so far
 
 	changed   time.Duration // the last start or log write
 	disturbed time.Duration // the last end of a process, or change of a partition

@@ -47,7 +47,7 @@ type operatorFlags struct {
 	simFlags
 	depth, members int
 	networks       bool
-	reverts        bool
+	reverts, auth  bool
 }
 
 func newSimOperators() *cobra.Command {
@@ -61,6 +61,7 @@ func newSimOperators() *cobra.Command {
 	fs.StringVar(&f.seeds, "seeds", "", "run the random sequences of the seeds A..B instead")
 	fs.BoolVar(&f.networks, "networks", false, "run sequences of partial partitions instead")
 	fs.BoolVar(&f.reverts, "reverts", false, "with --seeds, run sequences of whole and partial reverts of disks instead")
+	fs.BoolVar(&f.auth, "auth", false, "enable authentication in each cluster, and let a stranger try the peer ports")
 	fs.IntVar(&f.members, "members", 0, "initial number of members, 3 or 5 (0: both with --seeds, but three with --reverts or without --seeds)")
 	fs.IntVar(&f.workers, "workers", runtime.NumCPU(), "number of concurrent runs")
 	fs.Lookup("workers").DefValue = "one for each core"

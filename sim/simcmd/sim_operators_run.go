@@ -122,6 +122,9 @@ func (k *operatorCampaign) start(ctx context.Context, trace io.Writer) <-chan op
 }
 
 func (k *operatorCampaign) play(runner *operator.Runner, s operator.Sequence) operatorOutcome {
+	if k.flags.auth {
+		s = s.WithAuth()
+	}
 	defer k.flags.dog.watch(s.String())()
 	result := runner.Run(s)
 	if result.Failure != nil && !k.replay {

@@ -30,6 +30,8 @@ func TestSimOperators(t *testing.T) {
 		{[]string{"--depth=0"}, "3 passed, 0 failed", 0},
 		{[]string{"--seeds=3..4", "--members=5"}, "2 passed, 0 failed", 0},
 		{[]string{"--reverts", "--seeds=3..4"}, "2 passed, 0 failed", 0},
+		{[]string{"--auth", "fresh: closed all"}, "1 passed, 0 failed", 0},
+		{[]string{"fresh: closed all"}, "admits a stranger", 12},
 		{[]string{"--reverts"}, "", cli.ExitUsage},
 		{[]string{"twin"}, "== remount 1", 0},
 		{[]string{"fresh: stop 3; serves 3"}, "sim operators 'fresh: stop 3; serves 3'", 12},

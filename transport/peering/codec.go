@@ -8,11 +8,14 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// standingBytes is the size of an encoded Standing, the payload of transport.KindStanding. Unknown
+// standingBytes is the minimum size of an encoded Standing, the payload of transport.KindStanding. Unknown
 // flags and trailing bytes are reserved for later versions, and are ignored.
 //
-//	state u8 │ verdict u8 │ flags u8: Reads, Vacant, Announced │ voters u64
+//	state u8 │ verdict u8 │ flags u8: Reads, Vacant, Announced, has card │ voters u64 │ card length u16 │ card
 const standingBytes = 11
+
+// standingHasCard is the flag that adds the last two fields.
+const standingHasCard = 1 << 3
 
 func (s *Standing) flags() []*bool { return []*bool{&s.Reads, &s.Vacant, &s.Announced} }
 
@@ -24,8 +27,13 @@ func (s Standing) Frame() []byte {
 			flags |= 1 << bit
 		}
 	}
+	var card []byte
+	if s.Card != "" {
+		flags |= standingHasCard
+		card = append(binary.LittleEndian.AppendUint16(nil, uint16(len(s.Card))), s.Card...)
+	}
 	payload := binary.LittleEndian.AppendUint64([]byte{byte(s.State), byte(s.Verdict), flags}, s.Voters)
-	return transport.AppendFrame(nil, transport.KindStanding, payload)
+	return transport.AppendFrame(nil, transport.KindStanding, payload, card)
 }
 
 // DecodeStanding decodes the payload of a frame.
@@ -36,6 +44,13 @@ func DecodeStanding(b []byte) (Standing, error) {
 	s := Standing{State: State(b[0]), Verdict: Verdict(b[1]), Voters: binary.LittleEndian.Uint64(b[3:])}
 	for bit, set := range s.flags() {
 		*set = b[2]&(1<<bit) != 0
+	}
+	if b[2]&standingHasCard != 0 {
+		rest := b[standingBytes:]
+		if len(rest) < 2 || len(rest)-2 < int(binary.LittleEndian.Uint16(rest)) {
+			return Standing{}, fmt.Errorf("standing: %w", transport.ErrMalformed)
+		}
+		s.Card = string(rest[2:][:binary.LittleEndian.Uint16(rest)])
 	}
 	return s, nil
 }

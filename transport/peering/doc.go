@@ -55,8 +55,9 @@
 //     a signature of M's ID and key. M stores its endorsements, and shows them to all its peers.
 //  2. M shows an endorsement that a pinned key has signed. This case serves one-way links, relays, moves, and a lagging
 //     member whose leader is unlisted: an endorsement remains valid while its signer is down.
-//  3. The member is starting, and has found the key in the [Introduction] of a peer that it has dialed. An empty disk
-//     learns in this way that the port is closed, before the disk holds any data.
+//  3. The member is starting, and has found the key in the [Introduction] of a peer that it has dialed at a URL of its
+//     settings. An empty disk learns in this way that the port is closed, before the disk holds any data. A member that
+//     must rejoin and knows no key also believes the first peer that it asks, which can be a caller: the argument doesn't cover that member.
 //  4. The operator has named the key (KeyConfig.Admit).
 //
 // A closed port gives a stranger nothing, for these reasons:
@@ -73,6 +74,7 @@
 //     and the callers of a waiting member. A readmission needs no proof, because the peer fetches the request from the listed URL.
 //   - A removed member is a stranger to every member that has applied the removal: its key and its endorsements are
 //     void. It still gets the Refusal that reports its removal. No other key changes, so no absent member is stranded.
+//     The exception is a member that a forced start has dropped, whose Hello can stop the forced member ([Keyring.Witnesses]).
 //
 // A member closes its port once it serves protected clients and has pinned a key of every listed peer, or once a trusted
 // peer has closed its own port. Release 0.10 has no key, and so keeps the ports open. The decision is stored, and a new

@@ -72,6 +72,9 @@ func (t *Table) emit(e Effect) { t.effects = append(t.effects, e) }
 // Update reevaluates all peers after the events reported since the last call, and returns the
 // effects that the driver must perform.
 func (t *Table) Update() []Effect {
+	if t.config.Keys != nil {
+		t.closeStrangers()
+	}
 	for _, p := range slices.Clone(t.peers) {
 		if !p.listed && !slices.ContainsFunc(p.conns, func(c *Conn) bool { return !c.Dialed }) {
 			t.remove(p)

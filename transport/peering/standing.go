@@ -1,6 +1,7 @@
 package peering
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,10 +58,19 @@ type Standing struct {
 	// receiver compares it with its own list. Otherwise a process with an outdated configuration
 	// could overlook a voter that knows of a rival.
 	Voters uint64
+
+	// Card is the sender's encoded Card, or "" if the receiver has proved no key.
+	Card string
 }
 
 // Received records a Standing that arrived on c.
-func (t *Table) Received(c *Conn, s Standing) { c.theirs, c.heard = s, true }
+func (t *Table) Received(c *Conn, s Standing) {
+	var card Card
+	if s.Card != c.theirs.Card && json.Unmarshal([]byte(s.Card), &card) == nil {
+		c.Credential.card = card
+	}
+	c.theirs, c.heard = s, true
+}
 
 // Announced records that a raft.Announce from c has passed GateAnnounce and was delivered to the
 // replica.
@@ -219,6 +229,9 @@ func (t *Table) tell(p *peer, c *Conn) {
 		// has no configuration that lists whom to send one to. A process without a nonce sends
 		// none.
 		s.Announced = s.Reads && (p.announced || !p.voter || c.Peer.Nonce == 0)
+	}
+	if c.Credential.peer.Key != "" {
+		s.Card = encode(t.config.Keys.card())
 	}
 	if c.Duplex && (!c.told || s != c.ours) {
 		c.ours, c.told = s, true

@@ -28,6 +28,8 @@ type Config struct {
 	Home transport.Home
 	// Mark, if not nil, returns Raft's high-water mark of a member's durable state.
 	Mark func(raft.NodeID) raft.PeerMark
+	// Keys, if not nil, can close the port to strangers. SetMembers and Update use and change the Keyring.
+	Keys *Keyring
 }
 
 // Member is an entry of the address book, which lists the cluster's members and their peer URLs.
@@ -94,6 +96,8 @@ type Conn struct {
 	Via    raft.NodeID
 	// Duplex is true if both Hellos have the transport.Hello.Duplex flag.
 	Duplex bool
+	// Credential is the result of the handshake's proofs.
+	Credential Credential
 	// Socket is the driver's handle for the connection. The Table does not use it.
 	Socket any
 
@@ -151,6 +155,9 @@ func (t *Table) SetMembers(self raft.NodeID, members []Member) {
 		if p.listed && !slices.ContainsFunc(members, func(m Member) bool { return m.ID == p.id }) {
 			t.remove(p)
 		}
+	}
+	if t.config.Keys != nil {
+		t.config.Keys.setMembers(members)
 	}
 	t.self, t.listed, t.voters = self, nil, nil
 	for _, m := range members {
@@ -219,7 +226,7 @@ func (t *Table) unlisted() (n int) {
 func (t *Table) Open(c *Conn, newest raft.Index) {
 	p := t.find(c.Peer.From)
 	switch {
-	case p == nil && c.Dialed: // the peer was removed during the handshake
+	case p == nil && c.Dialed, !t.config.Keys.Admits(&c.Credential): // the peer was removed, or the port has closed, during the handshake
 		c.closed = true
 		t.emit(Effect{Kind: Close, Peer: c.Peer.From, Conn: c})
 		return
@@ -282,6 +289,15 @@ func (t *Table) makeRoom(p *peer, c *Conn) {
 		sameKind := old.Dialed == c.Dialed && old.direct() == c.direct()
 		if sameKind && (same || c.Dialed) || !same && (!p.listed || len(p.conns) >= connsMax && !p.isCurrent(old)) {
 			t.close(p, old)
+		}
+	}
+}
+
+// closeStrangers closes the connections that the port has admitted only while it was open.
+func (t *Table) closeStrangers() {
+	for _, c := range t.Conns() {
+		if !t.config.Keys.Admits(&c.Credential) {
+			t.close(t.find(c.Peer.From), c)
 		}
 	}
 }

@@ -31,6 +31,10 @@ type Config struct {
 	// nil to accept the peer. It should refuse a removed member, and a member whose incarnation (disk ID)
 	// differs from the one in the configuration.
 	Vet func(peer transport.Hello) *transport.Refusal
+	// Keys, if set, proves this member's key, and can close the port to strangers. A stranger's Hello never reaches Vet.
+	Keys *Keys
+	// VetStranger, if set, may return a more exact reason to refuse a stranger. It must not act on the Hello.
+	VetStranger func(peer transport.Hello) *transport.Refusal
 
 	// NoRelay disables relaying, in which a third member forwards the traffic of two members that can't
 	// connect directly. This member then neither requests, forwards nor accepts relayed connections.

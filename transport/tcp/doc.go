@@ -37,7 +37,7 @@
 //  2. Both sides exchange a Hello within HandshakeTimeout. The cluster ID, member
 //     ID and protocol version must be acceptable, and Config.Vet can check the
 //     incarnation, boot counter and last durable entry. Otherwise a Refusal gives
-//     the reason.
+//     the reason. With Config.Keys, both sides first prove their keys (keys.go).
 //  3. Each side reads frames only from the other member's confirmed process. Any other process may be running
 //     on a copy of the member's disk, and gets a Refusal if the member responds at its address.
 //  4. The dialer sends a ping every PingInterval, which the acceptor echoes. Either side closes a connection
@@ -91,9 +91,8 @@
 //     bandwidth.
 //   - Heartbeats share a link with entries, so a large entry delays the heartbeat
 //     behind it (head-of-line blocking). The request size limit bounds the delay.
-//   - With http URLs, connections are neither encrypted nor authenticated: any
-//     program that can reach the peer port and knows the cluster ID can take part,
-//     and so read and change all data, as with etcd. Use https with client certificates.
+//   - With http URLs, connections are not encrypted. Unless Config.Keys has closed the port, any
+//     program that can reach the peer port can take part, and so read and change all data, as with etcd.
 //
 // # Sources
 //

@@ -1,6 +1,7 @@
 package tcp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,27 +48,53 @@ func (t *Transport) dialerHandshake(ctx context.Context, conn net.Conn, to raft.
 	t.mu.RLock()
 	t.table.Greet(&ours, url)
 	t.mu.RUnlock()
+	info := peering.Conn{Dialed: true, URL: url}
+	t.config.Keys.Use(func(ring *peering.Keyring) {
+		if ring != nil {
+			ours.Challenge, info.Credential = ring.Challenge(), ring.Dialed(&ours, url)
+		}
+	})
 	if _, err := conn.Write(helloFrame(ours)); err != nil {
 		return nil, err
 	}
-	response, protocol, err := sniff(conn)
+	s, f, err := t.nextResponse(conn, use, deadline)
+	if err == nil && f.Kind == transport.KindProof && t.config.Keys != nil {
+		if err = t.config.Keys.reply(conn, &info.Credential, &ours, f); err == nil {
+			s, f, err = t.nextResponse(conn, use, deadline)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
+	if t.config.Keys.Refusal(&info.Credential) != nil {
+		return nil, errors.New("tcp: the URL is not listed, and the process there has proved no key")
+	}
+	info.Peer, err = t.checkResponse(f, ours)
+	info.Duplex = info.Peer.Duplex
+	return t.newConnection(s, info), err
+}
+
+// nextResponse reads the acceptor's next frame of the handshake. The acceptor sends nothing after its Proof until this
+// member has replied, so the caller may then drop the stream.
+func (t *Transport) nextResponse(conn net.Conn, use purpose, deadline time.Time) (*stream, transport.Frame, error) {
+	response, protocol, err := sniff(conn)
+	if err != nil {
+		return nil, transport.Frame{}, err
+	}
 	if protocol == speaksHTTP && t.config.HTTP != nil {
 		t.config.HTTP(response)
-		return nil, errWaiting
+		return nil, transport.Frame{}, errWaiting
 	}
 	s := t.newStream(response, use)
 	s.timed.until = deadline
-	peer, err := t.readResponse(s, ours)
+	f, err := s.reader.NextOf(transport.KindHello, transport.KindRefusal, transport.KindProof)
 	s.timed.until = time.Time{}
-	return t.newConnection(s, peering.Conn{Peer: peer, Dialed: true, URL: url, Duplex: peer.Duplex}), err
+	return s, f, err
 }
 
-// readResponse reads and checks the acceptor's Hello.
-func (t *Transport) readResponse(s *stream, ours transport.Hello) (transport.Hello, error) {
-	peer, err := readHello(s)
+// checkResponse decodes and checks the acceptor's Hello.
+func (t *Transport) checkResponse(f transport.Frame, ours transport.Hello) (transport.Hello, error) {
+	peer, err := helloIn(f)
 	if err != nil {
 		return peer, err
 	}
@@ -85,10 +112,41 @@ func readHello(s *stream) (transport.Hello, error) {
 	if err != nil {
 		return transport.Hello{}, err
 	}
+	return helloIn(f)
+}
+
+func helloIn(f transport.Frame) (transport.Hello, error) {
 	if f.Kind == transport.KindRefusal {
 		return transport.Hello{}, refusalIn(f)
 	}
 	return transport.DecodeHello(f.Payload)
+}
+
+// authenticate exchanges the proofs with a dialer, and returns a *transport.Refusal unless the port admits that dialer.
+func (t *Transport) authenticate(s *stream, ours transport.Hello, info *peering.Conn) (err error) {
+	if refusal := transport.CheckHello(ours, info.Peer); refusal != nil {
+		return refusal
+	}
+	if info.Credential, err = t.config.Keys.Challenge(&s.timed, &info.Peer); err != nil {
+		return err
+	}
+	refusal := t.config.Keys.Refusal(&info.Credential)
+	if refusal == nil {
+		return nil
+	}
+	if l := t.link(info.Peer.From); l != nil {
+		signal(l.wake) // the peer may have a new key, which a dial pins
+	}
+	vet := t.config.VetStranger
+	t.config.Keys.Use(func(ring *peering.Keyring) {
+		if ring.Witnesses(&info.Credential) {
+			vet = t.config.Vet
+		}
+	})
+	if vet != nil {
+		refusal = cmp.Or(vet(info.Peer), refusal)
+	}
+	return refusal
 }
 
 // checkHello validates a peer's handshake message with transport.CheckHello and the caller's check,
@@ -113,7 +171,13 @@ func (t *Transport) acceptorHandshake(s *stream) (info peering.Conn, err error) 
 	}
 	peer := &info.Peer
 	ours := t.hello(peer.From, purposeOf(peer))
-	refusal := t.checkHello(ours, *peer)
+	err = t.authenticate(s, ours, &info)
+	refusal := refusalOf(err)
+	if err == nil {
+		refusal = t.checkHello(ours, *peer)
+	} else if refusal == nil {
+		return info, err
+	}
 	if refusal == nil {
 		refusal = readTable(t, func(table *peering.Table) *transport.Refusal { return table.Welcome(&ours, peer, hasTLS(s.conn)) })
 	}

@@ -158,7 +158,7 @@ func (t *Transport) servePeer(s *stream, info peering.Conn, from origin) error {
 	peer := info.Peer
 	switch {
 	case peer.Snapshot:
-		return t.serveSnapshot(s, peer)
+		return t.serveSnapshot(s, &info)
 	case from.calledBack, from.via != 0 && (peer.EndOnly || !info.Duplex):
 		return fmt.Errorf("%w: unexpected Hello in a tunnel", transport.ErrMalformed)
 	case peer.EndOnly:

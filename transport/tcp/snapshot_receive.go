@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // lingerTime bounds how long the receiver reads and discards chunks after it has refused a snapshot.
@@ -29,7 +30,8 @@ type incoming struct {
 
 // serveSnapshot receives a snapshot on an accepted connection. It first waits until the sending process
 // is confirmed to be the member that it claims to be, and not a duplicate.
-func (t *Transport) serveSnapshot(s *stream, peer transport.Hello) error {
+func (t *Transport) serveSnapshot(s *stream, from *peering.Conn) error {
+	peer := from.Peer
 	s.timed.read, s.timed.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
 	f, err := s.reader.NextOf(transport.KindSnapshot)
 	if err != nil {
@@ -49,13 +51,13 @@ func (t *Transport) serveSnapshot(s *stream, peer transport.Hello) error {
 		return t.refuseSnapshot(s, err)
 	}
 	defer t.inbounds.endReceiving(peer.From)
-	return t.receiveSnapshot(s, peer, offer)
+	return t.receiveSnapshot(s, from, offer)
 }
 
 // receiveSnapshot is the receiving half of a snapshot stream. Once it has a sink, it always finishes with a
 // successful Commit or with one call of Abort. A failed Commit is followed by Abort.
-func (t *Transport) receiveSnapshot(s *stream, peer transport.Hello, offer SnapshotOffer) error {
-	sink, err := t.config.Handler.OnSnapshot(peer.From, peer.Incarnation, offer)
+func (t *Transport) receiveSnapshot(s *stream, from *peering.Conn, offer SnapshotOffer) error {
+	sink, err := t.config.Handler.OnSnapshot(from.Peer.From, from.Peer.Incarnation, offer)
 	if err != nil {
 		return t.refuseSnapshot(s, err)
 	}
@@ -68,7 +70,7 @@ func (t *Transport) receiveSnapshot(s *stream, peer transport.Hello, offer Snaps
 		return err
 	}
 	stopPings := keepAlive(s, t.config.PingInterval)
-	local, err := t.receiveChunks(s, sink, offer, offset)
+	local, err := t.receiveChunks(s, admittedSink{sink, t.config.Keys, &from.Credential}, offer, offset)
 	stopPings()
 	switch {
 	case err == nil:

@@ -26,9 +26,18 @@ func (t *Transport) updateTable(cause error, event func(*peering.Table)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.closed {
-		event(t.table)
-		t.perform(t.table.Update(), cause)
+		t.report(cause, event)
 	}
+}
+
+// report is like updateTable, for a caller that holds t.mu.
+func (t *Transport) report(cause error, event func(*peering.Table)) {
+	var effects []peering.Effect
+	t.config.Keys.Use(func(*peering.Keyring) { // the table uses the keyring
+		event(t.table)
+		effects = t.table.Update()
+	})
+	t.perform(effects, cause)
 }
 
 // readTable calls the given function on t.table, the state of all connections, with t.mu read-locked.
@@ -52,8 +61,7 @@ func (t *Transport) register(c *connection) bool {
 	if t.closed {
 		return false
 	}
-	t.table.Open(&c.Conn, newest)
-	t.perform(t.table.Update(), nil)
+	t.report(nil, func(table *peering.Table) { table.Open(&c.Conn, newest) })
 	if c.link = t.links[c.Peer.From]; c.link == nil {
 		return false
 	}

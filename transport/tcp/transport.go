@@ -49,7 +49,9 @@ func New(config Config) (*Transport, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &Transport{config: config, ctx: ctx, cancel: cancel, links: map[raft.NodeID]*link{}, companionIdle: companionIdleMax}
 	t.inbounds, t.relaying, t.calling = newInbounds(config.HandshakesMax), make(slots, tunnelsMax), make(slots, tunnelsMax)
-	t.table = peering.New(peering.Config{NoRelay: config.NoRelay, Vouched: config.Vouched, Mark: config.Mark, Home: config.Home})
+	config.Keys.Use(func(ring *peering.Keyring) {
+		t.table = peering.New(peering.Config{NoRelay: config.NoRelay, Vouched: config.Vouched, Mark: config.Mark, Home: config.Home, Keys: ring})
+	})
 	t.decided = make(chan struct{})
 	return t, nil
 }

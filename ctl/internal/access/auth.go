@@ -23,7 +23,7 @@ func newAuth() *cobra.Command {
 		Long: `While authentication is enabled, every client must log in, and can use only the keys that
 its roles permit. Create the user root, and the users of running applications, first.
 "holdfast auth enable" gives the user root the role root if the user lacks that role.
-It warns if a peer port verifies no certificate, because such a port bypasses the login.`,
+The peer ports then admit only members. The command warns if a peer port stays open.`,
 		Example: `  holdfast user add root
   holdfast auth enable
   holdfast auth status --user root`,

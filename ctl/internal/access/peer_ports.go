@@ -27,17 +27,18 @@ func (c call) warnOpenPeerPorts(ctx context.Context, members []*pb.Member) {
 	}
 	fetching.Wait()
 	if open := openPeerPorts(members, reports); open != "" {
-		fmt.Fprintf(c.cmd.ErrOrStderr(), "Warning: no certificate is verified at the peer port of %s: %s.\nTo protect the port, %s.\n",
+		fmt.Fprintf(c.cmd.ErrOrStderr(), "Warning: no login is needed at the peer port of %s: %s.\nTo protect the port, %s.\n",
 			cli.Visible(open), reason.OpenPeerRisk, reason.OpenPeerNext)
 	}
 }
 
-// openPeerPorts lists the members that have open peer URLs. Only a member knows where it listens, and whether it
-// verifies certificates. Without the member's report, which is then nil, only a listed http URL is known to be open.
+// openPeerPorts lists the members that have open peer URLs. Only a member knows where it listens, and whom it
+// admits. If every report is nil, as from etcd, a listed http URL counts as open.
 func openPeerPorts(members []*pb.Member, reports []*reason.Report) string {
 	open := map[string][]string{} // by name
+	reported := slices.ContainsFunc(reports, func(r *reason.Report) bool { return r != nil })
 	for _, m := range members {
-		if m.Name != "" { // the member has started
+		if m.Name != "" && !reported { // a member with a name has started
 			open[m.Name] = reason.OpenPeerURLs(m.PeerURLs, true)
 		}
 	}

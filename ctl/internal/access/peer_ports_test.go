@@ -17,7 +17,10 @@ func TestOpenPeerPorts(t *testing.T) {
 		{PeerURLs: []string{"http://unstarted:1"}},
 	}
 	reports := []*reason.Report{nil, {Name: "released"}, {Name: "auto", OpenPeerURLs: []string{"https://0.0.0.0:1"}}, {Name: "verifying"}}
-	if got, want := openPeerPorts(members, reports), "auto (https://0.0.0.0:1), released (http://b:2), unreachable (http://a:1)"; got != want {
+	if got, want := openPeerPorts(members, reports), "auto (https://0.0.0.0:1)"; got != want {
 		t.Errorf("%s, want %s", got, want)
+	}
+	if got, want := openPeerPorts(members, reports[:1]), "released (http://b:2), unreachable (http://a:1)"; got != want {
+		t.Errorf("without a report: %s, want %s", got, want)
 	}
 }

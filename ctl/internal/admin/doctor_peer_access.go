@@ -22,16 +22,20 @@ func (d *doctor) checkPeerAccess(ctx context.Context, s *conn.Session) {
 		}
 	}
 	if len(found) > 0 && d.authEnabled(ctx, s) {
-		d.add(levelWarning, "peer port", fmt.Sprintf("authentication is enabled, but no certificate is verified at the peer port of %s: %s",
+		d.add(levelWarning, "peer port", fmt.Sprintf("authentication is enabled, but no login is needed at the peer port of %s: %s",
 			strings.Join(found, ", "), reason.OpenPeerRisk), reason.OpenPeerNext)
 	}
 }
 
-// openPeerURLs prefers the member's report. For a member that is stopped or sends no such list, the settings on this
+// openPeerURLs prefers the member's report. If no member has sent a report, as with etcd, the settings on this
 // machine tell, or else the member's listed http URLs.
 func (d *doctor) openPeerURLs(r *memberStatus) []string {
-	open, peer := r.openPeerURLs, &d.config.PeerTLS
-	if len(open) == 0 && r.Name == d.config.Name {
+	if slices.ContainsFunc(d.rows, func(r memberStatus) bool { return r.reported }) {
+		return r.openPeerURLs
+	}
+	var open []string
+	if r.Name == d.config.Name {
+		peer := &d.config.PeerTLS
 		open = reason.OpenPeerURLs(urlsOf(d.config.ListenPeerURLs), peer.TrustedCAFile != "" || peer.ClientCertAuth)
 	}
 	if len(open) == 0 {

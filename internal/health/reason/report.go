@@ -32,7 +32,8 @@ type Report struct {
 	SetAsideBytes int64       `json:"set_aside_bytes,omitempty"`
 	Links         []Link      `json:"links,omitempty"`
 
-	// OpenPeerURLs are the member's listen URLs that [OpenPeerURLs] selects, whether or not authentication is enabled.
+	// OpenPeerURLs are the member's listen URLs that [OpenPeerURLs] selects, unless authentication closes the port to strangers.
+	// The list doesn't depend on whether authentication is enabled.
 	OpenPeerURLs []string `json:"open_peer_urls,omitempty"`
 	// Certificates is empty without TLS.
 	Certificates []Certificate `json:"certificates,omitempty"`

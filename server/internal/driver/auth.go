@@ -20,9 +20,9 @@ type authState struct {
 	file   *tokenFile    // set by Open; nil unless the tokens are simple
 	wake   chan struct{} // see wakeTokenFile
 
-	certificates bool          // the client port requires a certificate
-	openPeerURLs []string      // see reason.OpenPeerURLs
-	warnedOf     atomic.Uint64 // the view's EnabledAt at the last warning of openPeerURLs
+	certificates   bool          // the client port requires a certificate
+	unverifiedURLs []string      // see reason.OpenPeerURLs
+	warnedOf       atomic.Uint64 // 1 + the view's EnabledAt at the last warning of an open peer port
 }
 
 // defaultTokenTTL is the lifetime of an authentication token if --auth-token-ttl is 0. The value is etcd's
@@ -45,7 +45,7 @@ func openAuth(set *settings.Settings, log *slog.Logger, lineage func() uint64) (
 	verifies := set.PeerTLS.TrustedCAFile != "" || set.PeerTLS.ClientCertAuth
 	return &authState{
 		tokens: keeper, ttl: ttl, wake: make(chan struct{}, 1), certificates: set.RequiresCertificates(),
-		openPeerURLs: reason.OpenPeerURLs(settings.URLStrings(set.ListenPeer), verifies),
+		unverifiedURLs: reason.OpenPeerURLs(settings.URLStrings(set.ListenPeer), verifies),
 	}, nil
 }
 
@@ -57,24 +57,10 @@ func (m *Member) lineage() uint64 {
 	return 0
 }
 
-// protected reports whether clients need a login or a certificate.
-func (m *Member) protected() bool { return m.auth.certificates || m.Auth().Enabled() }
-
 // authChanged implements replica.Config.AuthChanged.
 func (m *Member) authChanged(view *auth.View) {
 	m.auth.view.Store(view)
 	m.auth.wakeTokenFile()
+	m.reviewKeys()
 	m.warnOpenPeerPort()
-}
-
-// warnOpenPeerPort warns once per start, and again whenever authentication is enabled. A member that doesn't serve yet
-// stays silent, because it may be replaying a time at which authentication was enabled.
-func (m *Member) warnOpenPeerPort() {
-	if !m.monitor.serving.Load() || len(m.auth.openPeerURLs) == 0 {
-		return
-	}
-	if view := m.Auth(); view.Enabled() && m.auth.warnedOf.Swap(view.EnabledAt()) != view.EnabledAt() {
-		m.log.Warn("authentication is enabled, but the peer port verifies no certificate",
-			"listen-peer-urls", m.auth.openPeerURLs, "reason", reason.OpenPeerRisk, "action", reason.OpenPeerNext)
-	}
 }

@@ -58,7 +58,7 @@ func (m *Member) Report() reason.Report {
 		Conditions: slices.Concat(m.diskConditions(&st), m.recoveryConditions(), m.raftConditions(&st),
 			memoryConditions(&st), m.bootstrapConditions(&st), m.copyConditions()),
 	}
-	report.OpenPeerURLs, report.LeaderChange, report.Pause = m.auth.openPeerURLs, m.driver.leaders.report(), m.driver.pauses.report()
+	report.OpenPeerURLs, report.LeaderChange, report.Pause = m.openPeerURLs(), m.driver.leaders.report(), m.driver.pauses.report()
 	report.Space = new(m.Space())
 	// Don't use AllAlarms: it converts alarms to etcd's kinds, which turns state.AlarmConflict into CORRUPT.
 	alarms := st.Alarms

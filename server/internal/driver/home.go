@@ -12,13 +12,16 @@ type home struct {
 	atStart transport.Home
 }
 
-// keepHome stores each change of the home until the member halts, which follows Disconnect.
+// keepHome stores each change of the home and of the peer keys until the member halts, which follows Disconnect.
 func (m *Member) keepHome() {
 	for halted, failed := false, false; !halted; {
 		select {
 		case <-m.driver.stop:
 			halted = true
 		case <-periodic.Next(dataDirCheckInterval):
+		}
+		if !m.dataDirRemoved() {
+			m.keys.Save()
 		}
 		err := m.home.file.Save(m.driver.network.Home())
 		if err != nil && !failed {

@@ -3,6 +3,7 @@ package driver
 import (
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -14,8 +15,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/condition"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
+	"github.com/holdfast-db/holdfast/server/internal/peerkeys"
 	"github.com/holdfast-db/holdfast/server/internal/tracing"
 	"github.com/holdfast-db/holdfast/server/settings"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // Member is the interface between the client services and a running cluster member. It holds the Replica, the
@@ -44,6 +47,7 @@ type Member struct {
 	refused logging.Repeats
 	monitor monitor
 	home    home
+	keys    peerkeys.File
 
 	leaving atomic.Bool // see MarkLeaving
 }
@@ -71,6 +75,7 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 // resources that Open acquired.
 func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started, error)) error {
 	fs, guard := m.guardFiles(fs)
+	m.keys.Load(fs, filepath.Join(m.set.DataDir, keyFileName), m.set, m.log)
 	started, err := start(m.replicaConfig(fs))
 	if err != nil {
 		return err
@@ -102,6 +107,13 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.published.setRaft(m.replica.Core.Status())
 	m.publishSnapshot()
 	m.published.setState(recovered)
+	m.keys.Use(func(ring *peering.Keyring) {
+		ring.Open(started.Config.Cluster, started.Config.Member, started.Forced, m.published.removed)
+	})
+	m.reviewKeys()
+	if !started.HadData && m.keys.Closed() {
+		m.keys.Save() // before the disk receives data
+	}
 	return nil
 }
 

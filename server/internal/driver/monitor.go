@@ -27,6 +27,8 @@ type monitor struct {
 	serving atomic.Bool
 	marks   atomic.Pointer[[]raft.PeerMark] // what each peer has reported as durable; see publishMarks
 	ask     chan string                     // peer URLs that AskPeers should query
+
+	keysVersion uint64 // at the last tickKeys
 }
 
 // asksMax bounds the requests that AskPeers sends: at most asksMax run at once, and at most asksMax are queued.
@@ -40,7 +42,7 @@ func (m *Member) withMonitor(f func(*recovery.Monitor, recovery.Self)) {
 	defer m.monitor.mu.Unlock()
 	f(m.monitor.rules, recovery.Self{
 		Now: time.Since(m.monitor.began), Raft: *m.published.raft.Load(), Alarms: *m.published.alarms.Load(),
-		Serving: m.monitor.serving.Load(), Removed: m.published.removed, Protected: m.protected(),
+		Serving: m.monitor.serving.Load(), Removed: m.published.removed, Closed: m.keys.Closed(),
 	})
 }
 
@@ -76,6 +78,7 @@ func (m *Member) tickMonitor(now time.Time) {
 	}
 	m.monitor.ticked = now
 	m.publishMarks()
+	m.tickKeys()
 	var a recovery.Actions
 	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { a = r.Tick(self) })
 	for _, ev := range a.Events {
@@ -153,6 +156,7 @@ func (m *Member) MarkServing() {
 	}
 	m.monitor.serving.Store(true)
 	m.auth.wakeTokenFile()
+	m.reviewKeys()
 	m.warnOpenPeerPort()
 }
 

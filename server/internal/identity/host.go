@@ -34,7 +34,8 @@ const lookupTimeout = 2 * time.Second
 
 // Host returns the environment in which recovery.Start runs on this machine.
 func (f Finder) Host() recovery.Host {
-	callers, client := new(peerhttp.Callers), *f.Peers
+	callers, client := &peerhttp.Callers{Keys: f.Peers.Keys}, *f.Peers
+	client.Starting = client.Keys != nil
 	client.Indirect, client.Failed, f.Peers = callers.Dial, callers.Failed, &client
 	return host{Logger: f.Log, f: f, ctx: f.Settings.StartContext(), began: time.Now(), callers: callers}
 }
@@ -56,9 +57,12 @@ func (h host) Listen(w recovery.Waiting) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+	keys := h.f.Peers.Keys
+	keys.Save() // the port must stay closed if this member restarts while its peers are down
 	handler := &peerhttp.Waiting{Member: w, Reads: peerhttp.ReadLog{Log: h.Logger}}
 	server := http.Server{
-		Handler: origin.RefuseAll(handler), ErrorLog: logging.ForHTTP(h.Logger), ReadTimeout: h.f.Settings.HandshakeTimeout(), ConnContext: peerhttp.WithConn,
+		Handler:  origin.RefuseAll(peerhttp.Guard(keys.Keys, handler)),
+		ErrorLog: logging.ForHTTP(h.Logger), ReadTimeout: h.f.Settings.HandshakeTimeout(), ConnContext: peerhttp.WithConn,
 	}
 	var serving sync.WaitGroup
 	requests := portmux.NewHandoff()

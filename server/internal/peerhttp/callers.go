@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/internal/peerkeys"
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/peering"
 )
@@ -33,6 +34,9 @@ const (
 // messages contain their current URLs. If the member cannot dial such a peer, it sends its request over the peer's next
 // incoming connection. The zero value is ready for use.
 type Callers struct {
+	// Keys, if not nil, proves this member's key to its callers, and keeps strangers from counting as callers.
+	Keys *peerkeys.File
+
 	mu      sync.Mutex
 	callers []*caller
 }
@@ -81,8 +85,9 @@ func (c *Callers) Accept(l net.Listener, rest func(net.Conn)) {
 		open.Add(conn)
 		sorting.Go(func() {
 			hello, unread := peekHello(conn)
+			admitted := hello != nil && c.admits(conn, hello)
 			open.Remove(conn)
-			if hello == nil || !c.offer(conn, hello) {
+			if !admitted || !c.offer(conn, hello) {
 				rest(unread)
 			}
 		})
@@ -108,6 +113,17 @@ func peekHello(conn net.Conn) (*transport.Hello, net.Conn) {
 		return nil, unread
 	}
 	return &hello, unread
+}
+
+// admits exchanges the proofs that follow a Hello, and reports whether the port admits the caller.
+func (c *Callers) admits(conn net.Conn, hello *transport.Hello) bool {
+	if c.Keys == nil {
+		return true
+	}
+	_ = conn.SetDeadline(time.Now().Add(helloWithin))
+	defer conn.SetDeadline(time.Time{})
+	credential, err := c.Keys.Challenge(conn, hello)
+	return err == nil && c.Keys.Refusal(&credential) == nil
 }
 
 // offer records the URLs in a Hello, and reports whether a waiting request took the connection. A connection matches a

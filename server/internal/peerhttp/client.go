@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/holdfast-db/holdfast/server/internal/peerkeys"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
@@ -33,6 +34,10 @@ type Client struct {
 	Failed func(peerURL string)
 	// Polls, if not nil, keeps the connections of Capacity open between requests.
 	Polls *Pool
+	// Keys, if not nil, proves this member's key to a peer whose port is closed.
+	Keys *peerkeys.File
+	// Starting makes Keys adopt the keys in each member list.
+	Starting bool
 }
 
 // Connect returns an error unless the peer responds on a new connection. A handshake is not enough, because TLS 1.3 rejects
@@ -68,7 +73,12 @@ func (c *Client) sendWithin(ctx context.Context, limit time.Duration, method, pe
 		r.Header.Set("Content-Type", "application/json")
 	}
 	c.tellRejected(r)
-	response, err := client.Do(r)
+	var response *http.Response
+	if needsProof(path) {
+		response, err = c.doProven(client, r, peerURL)
+	} else {
+		response, err = client.Do(r)
+	}
 	if err != nil && c.Failed != nil {
 		c.Failed(peerURL)
 	}
@@ -79,8 +89,9 @@ func (c *Client) sendWithin(ctx context.Context, limit time.Duration, method, pe
 // dial, so that they reach the process that currently listens at the URL.
 func (c *Client) transport(u *url.URL, path string) *http.Transport {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return c.dial(ctx, u) }
-	t := &http.Transport{DialContext: dial, DialTLSContext: dial, DisableKeepAlives: c.Polls == nil || path != memoryPath}
-	if t.DisableKeepAlives {
+	polled := c.Polls != nil && path == memoryPath
+	t := &http.Transport{DialContext: dial, DialTLSContext: dial, DisableKeepAlives: !polled && !needsProof(path)}
+	if !polled {
 		return t
 	}
 	return c.Polls.loadOrStore(u.String(), t)

@@ -13,7 +13,8 @@
 //	                      member that can't catch up without its disk
 //	GET /version
 //
-// WAL repair (entries.go, snapshot.go) and rejoin (readmit.go) also use this package. Raft traffic
+// WAL repair (entries.go, snapshot.go) and rejoin (readmit.go) also use this package. A closed port demands a proof
+// for the paths that disclose data (proof.go). Raft traffic
 // uses package transport/tcp, which passes connections that start with an HTTP request to this
 // package.
 package peerhttp

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/settings"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 const membersPath = "/members"
@@ -94,6 +96,10 @@ func (c *Client) list(ctx context.Context, peerURL, query string) (r recovery.Ro
 		return r, err
 	}
 	defer resp.Body.Close()
+	// A survey, which has no query, may only be checking a caller's claim.
+	if listed := slices.Contains(c.Settings.OtherPeerURLs, peerURL); c.Starting && (listed || query != "") {
+		c.Keys.Use(func(ring *peering.Keyring) { ring.Learn(resp.Header.Get(keysHeader), listed) })
+	}
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusConflict:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
+	"github.com/holdfast-db/holdfast/transport"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 	readLinesMax = 20
 )
 
-// ReadLog logs the repair reads that a member serves, because they disclose its data without a login. The first reads
+// ReadLog logs the repair reads that a member serves, because they disclose its data. The first reads
 // of a period get a line each. The other reads are counted by caller, and logged when the period ends.
 type ReadLog struct {
 	Log *slog.Logger
@@ -40,7 +41,20 @@ type connKey struct{}
 
 // WithConn is the ConnContext of a server that serves repair reads. net/http doesn't see the TLS below a portmux.Conn.
 func WithConn(ctx context.Context, conn net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, conn)
+	return context.WithValue(ctx, connKey{}, &connState{conn: conn})
+}
+
+// connState is shared by the requests of a connection, which run one at a time.
+type connState struct {
+	conn      net.Conn
+	challenge transport.Challenge // zero unless the next request may answer it
+}
+
+func connOf(r *http.Request) *connState {
+	if state, ok := r.Context().Value(connKey{}).(*connState); ok {
+		return state
+	}
+	return &connState{}
 }
 
 func readerOf(r *http.Request) (who reader) {
@@ -53,7 +67,7 @@ func readerOf(r *http.Request) (who reader) {
 
 // verifiedCertificate returns the caller's certificate, or nil if the connection has verified none.
 func verifiedCertificate(r *http.Request) *x509.Certificate {
-	conn := r.Context().Value(connKey{})
+	conn := connOf(r).conn
 	if sniffed, ok := conn.(*portmux.Conn); ok {
 		conn = sniffed.Conn
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
 )
 
 // World is the simulation as one process sees it.
@@ -45,10 +46,14 @@ type Host struct {
 	Latency time.Duration
 	// Published, if not nil, reports whether rosters list a client URL for a member that has published none.
 	Published func(raft.NodeID) bool
+	// Keys, if not nil, guards the repair reads. SaveKeys is then called before the process waits for its peers.
+	Keys     *peering.Keyring
+	SaveKeys func()
 	// Condition is the last reason that recovery.Start gave for waiting.
 	Condition reason.Condition
 
 	world   World
+	others  []string // the peers in the settings
 	killed  bool
 	tasks   []*task
 	waiting *recovery.Waiting
@@ -72,7 +77,7 @@ func New(w World) *Host { return &Host{world: w, Latency: time.Millisecond} }
 func (h *Host) Start(set recovery.Settings, cfg replica.Config, done func(*recovery.Started, error)) {
 	var started *recovery.Started
 	var err error
-	cfg.FS = guardedFS{cfg.FS, &h.killed}
+	cfg.FS, h.others = guardedFS{cfg.FS, &h.killed}, set.Others
 	h.spawn(func(t *task) { started, err = recovery.Start(t, set, cfg) }, func() { done(started, err) })
 }
 
@@ -126,6 +131,9 @@ func (t *task) Sleep(d time.Duration) error {
 func (t *task) Report(c reason.Condition) { t.host.Condition = c }
 
 func (t *task) Listen(w recovery.Waiting) (stop func(), err error) {
+	if t.host.Keys != nil {
+		t.host.SaveKeys()
+	}
 	t.host.waiting = &w
 	return func() { t.host.waiting = nil }, nil
 }

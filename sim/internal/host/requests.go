@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport/peering"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -53,6 +54,35 @@ func call[T any](t *task, url string, handle handler[T]) (T, error) {
 	return response, failure
 }
 
+// introduced makes a starting member learn the keys of the peer that serves its request for a roster.
+func (t *task) introduced(url string, survey bool, serve handler[recovery.Roster]) handler[recovery.Roster] {
+	return func(peer *task) (recovery.Roster, error) {
+		listed := slices.Contains(t.host.others, url)
+		if t.host.Keys != nil && t.host.running == nil && (listed || !survey) {
+			t.host.Keys.Learn(peer.host.Keys.Introduce(), listed)
+		}
+		return serve(peer)
+	}
+}
+
+// Authorize returns nil if the process serves a repair read to the holder of the keys, which has dialed url.
+func (h *Host) Authorize(keys *peering.Keyring, url string) error {
+	if h.running != nil {
+		if st := h.running.Replica.Core.Status(); recovery.Alone(&st) {
+			return errors.New("the member has no peers")
+		}
+	}
+	if !h.Keys.Closed() {
+		return nil
+	}
+	challenge := h.Keys.Challenge()
+	answer, err := keys.Authorize(h.Keys.Demand(challenge), url)
+	if err != nil {
+		return err
+	}
+	return h.Keys.Check(challenge, answer)
+}
+
 func (t *task) Survey(urls []string) []recovery.Response {
 	if len(urls) == 0 {
 		return nil
@@ -61,7 +91,7 @@ func (t *task) Survey(urls []string) []recovery.Response {
 	t.await(recovery.SurveyTimeout, func(wake func()) {
 		for i, url := range urls {
 			responses[i].Err = ErrNoRoute
-			send(t.host, url, (*task).serveSurvey, func(r recovery.Roster, err error) {
+			send(t.host, url, t.introduced(url, true, (*task).serveSurvey), func(r recovery.Roster, err error) {
 				responses[i] = recovery.Response{Roster: r, Err: err}
 				if left--; left == 0 {
 					wake()
@@ -73,7 +103,7 @@ func (t *task) Survey(urls []string) []recovery.Response {
 }
 
 func (t *task) Members(url string) (recovery.Roster, error) {
-	return call(t, url, (*task).serveMembers)
+	return call(t, url, t.introduced(url, false, (*task).serveMembers))
 }
 
 func (t *task) Readmit(url string, r recovery.Readmission) error {
@@ -86,11 +116,21 @@ func (t *task) Waiting(url string) (recovery.Readmission, error) {
 }
 
 func (t *task) Entries(url string, wanted wal.Wanted) ([]raft.Entry, error) {
-	return call(t, url, func(peer *task) ([]raft.Entry, error) { return peer.serveEntries(wanted) })
+	return call(t, url, func(peer *task) ([]raft.Entry, error) {
+		if err := peer.host.Authorize(t.host.Keys, url); err != nil {
+			return nil, err
+		}
+		return peer.serveEntries(wanted)
+	})
 }
 
 func (t *task) Snapshot(url string, wanted wal.Wanted, dir *snapshot.Dir, useful func(raft.EntryID) bool) (raft.SnapshotMeta, error) {
-	file, err := call(t, url, func(peer *task) (SnapshotFile, error) { return peer.serveSnapshot(wanted) })
+	file, err := call(t, url, func(peer *task) (SnapshotFile, error) {
+		if err := peer.host.Authorize(t.host.Keys, url); err != nil {
+			return SnapshotFile{}, err
+		}
+		return peer.serveSnapshot(wanted)
+	})
 	if err != nil {
 		return raft.SnapshotMeta{}, err
 	}

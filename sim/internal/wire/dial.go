@@ -138,13 +138,18 @@ func (e *Endpoint) relayThrough(l *link, via raft.NodeID) bool {
 
 // connect performs the handshake, and gives the connection to both tables. The refusal is the acceptor's.
 func (e *Endpoint) connect(l *link, peer *Endpoint, how peering.Conn, legs []leg) (_ *transport.Refusal, accepted bool) {
-	ours, theirs, why, accepted := e.shakeHands(l.id, how.URL, peer)
+	h := e.shakeHands(l.id, how.URL, peer)
+	ours, theirs, why, accepted := h.ours, h.theirs, h.Refusal, h.accepted
+	if h.Aborted {
+		return nil, false
+	}
 	if why != nil {
 		e.Logf("dials member %v and is refused: %s", l.id, why.Reason)
 		return why, false
 	}
 	near := &socket{Conn: peering.Conn{Peer: theirs, Dialed: true, URL: how.URL, Via: how.Via, Duplex: true}, owner: e, legs: legs, passed: e.Now()}
 	far := &socket{Conn: peering.Conn{Peer: ours, Via: how.Via, Duplex: true}, owner: peer, peer: near, legs: legs, passed: e.Now()}
+	near.Credential, far.Credential = h.Acceptor, h.Dialer
 	near.peer, near.Socket, far.Socket = far, near, far
 	if !accepted || how.Via == 0 && l.direct.open() && !e.Table.Prefers(&near.Conn) { // the acceptor has noted the Hello
 		far.register(theirs.Config, near.shut)
@@ -161,13 +166,11 @@ func (e *Endpoint) connect(l *link, peer *Endpoint, how peering.Conn, legs []leg
 	return nil, true
 }
 
-// shakeHands lets the acceptor vet the dialer, and then the reverse. The refusal is the acceptor's.
-func (e *Endpoint) shakeHands(id raft.NodeID, url string, peer *Endpoint) (ours, theirs transport.Hello, why *transport.Refusal, accepted bool) {
-	ours = e.Hello(id)
+// shakeHands lets the acceptor vet the dialer, and then the reverse.
+func (e *Endpoint) shakeHands(id raft.NodeID, url string, peer *Endpoint) handshake {
+	ours := e.Hello(id)
 	e.Table.Greet(&ours, url)
-	theirs = peer.Hello(ours.From)
-	if why = peer.Vet(theirs, ours); why == nil {
-		why = peer.Table.Welcome(&theirs, &ours, false)
-	}
-	return ours, theirs, why, why == nil && e.Vet(ours, theirs) == nil
+	h := peer.respond(e.keys, ours, url)
+	h.accepted = h.Refusal == nil && !h.Aborted && e.Vet(h.ours, h.theirs) == nil
+	return h
 }

@@ -27,6 +27,7 @@ type Process interface {
 	Carries(peer Process) bool
 	Hello(to raft.NodeID) transport.Hello
 	Vet(ours, peer transport.Hello) *transport.Refusal
+	VetStranger(peer transport.Hello) *transport.Refusal
 	// Dialled takes the peer's refusal, or nil.
 	Dialled(peer raft.NodeID, why *transport.Refusal)
 	Post(replica.Event)
@@ -58,6 +59,7 @@ const (
 type Endpoint struct {
 	Process
 	Table  *peering.Table
+	keys   *peering.Keyring // may be nil
 	timing Timing
 	opened time.Duration
 	mark   func(raft.NodeID) raft.PeerMark
@@ -92,7 +94,7 @@ func New(p Process, node *raft.Node, config peering.Config, timing Timing) *Endp
 		marks, _, _ := node.PeerMarks()
 		return peering.MarkOf(marks, id)
 	}
-	return &Endpoint{Process: p, Table: peering.New(config), timing: timing, opened: p.Now(), mark: config.Mark}
+	return &Endpoint{Process: p, Table: peering.New(config), keys: config.Keys, timing: timing, opened: p.Now(), mark: config.Mark}
 }
 
 func (e *Endpoint) link(id raft.NodeID) *link {
@@ -165,6 +167,9 @@ func (e *Endpoint) HangUp(id raft.NodeID) {
 		}
 	}
 }
+
+// ReviewKeys applies a change of the keyring to the open connections.
+func (e *Endpoint) ReviewKeys() { e.update(nil) }
 
 // End stops the process. Its peers notice nothing until CloseSockets or their read timeout.
 func (e *Endpoint) End() { e.ended = true }
@@ -292,7 +297,7 @@ func (e *Endpoint) Stream(to raft.NodeID) Process {
 		return nil
 	}
 	peer := s.peer.owner
-	if ours, _, _, accepted := e.shakeHands(to, "", peer); !accepted || !peer.Table.Counts(&ours) {
+	if h := e.shakeHands(to, "", peer); !h.accepted || !peer.Table.Counts(&h.ours) {
 		return nil
 	}
 	return peer.Process

@@ -1,0 +1,315 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
+	"github.com/holdfast-db/holdfast/server/internal/peerkeys"
+	"github.com/holdfast-db/holdfast/server/settings"
+	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/peering"
+	"github.com/holdfast-db/holdfast/transport/tcp"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// stranger uses the members' own clients, and knows only what a peer port publishes.
+type stranger struct {
+	tcp.Handler // nil: a refused stranger gets no frame and no snapshot
+	id          raft.NodeID
+	stored      *peering.StoredKeys // nil: the stranger has no key, like release 0.10
+	outcomes    chan error
+}
+
+func (s *stranger) OnFrame(raft.NodeID, raft.Incarnation, transport.Frame) error { return nil }
+func (s *stranger) OnPeerClosed(raft.NodeID)                                     {}
+func (s *stranger) OnConnected(raft.NodeID, transport.Hello)                     { s.OnUnreachable(0, nil) }
+
+func (s *stranger) OnUnreachable(_ raft.NodeID, err error) {
+	select {
+	case s.outcomes <- err:
+	default:
+	}
+}
+
+// client returns the stranger's HTTP client for the cluster at url, and that cluster's roster.
+func (s *stranger) client(t *testing.T, url string) (*peerhttp.Client, recovery.Roster) {
+	client := &peerhttp.Client{Settings: &settings.Settings{}, Log: slog.New(slog.DiscardHandler)}
+	client.Settings.ElectionMS = 10_000
+	roster, err := client.KnownMembers(within(t, poll.Limit), url)
+	if err != nil && !errors.Is(err, recovery.ErrHasData) {
+		t.Fatalf("the member list must stay public: %v", err)
+	}
+	client.Settings.Cluster = roster.Cluster
+	if s.stored != nil {
+		stored := *s.stored
+		stored.Introduction = peering.Introduction{Self: peering.Pin{Cluster: roster.Cluster, Member: s.id}}
+		client.Keys = &peerkeys.File{Keys: tcp.NewKeys(peering.NewKeyring(peering.KeyConfig{Random: func(b []byte) { rand.Read(b) }}, stored))}
+	}
+	return client, roster
+}
+
+// connect returns the outcome of a dial of the member to at url. The acceptor's Hello counts as success.
+func (s *stranger) connect(t *testing.T, to uint64, url string) error {
+	client, roster := s.client(t, url)
+	hello := transport.Hello{Cluster: roster.Cluster, From: s.id, Incarnation: 1, Nonce: 1, ElectionMicros: 1e6, History: roster.History.Encode()}
+	for _, bound := range roster.History.Bound {
+		if bound.Member == s.id {
+			hello.Incarnation = bound.Incarnation
+		}
+	}
+	s.outcomes = make(chan error, 1)
+	config := tcp.Config{Self: func() transport.Hello { return hello }, Handler: s}
+	config.Vet = func(transport.Hello) *transport.Refusal { s.OnUnreachable(0, nil); return &transport.Refusal{} }
+	if client.Keys != nil {
+		config.Keys = client.Keys.Keys
+	}
+	network, err := tcp.New(config)
+	noError(t, err)
+	defer network.Close()
+	noError(t, network.SetPeers([]tcp.Peer{{ID: raft.NodeID(to), URLs: []string{url}}}))
+	return <-s.outcomes
+}
+
+// reads lists the kinds of data that the process at url serves to the stranger.
+func (s *stranger) reads(t *testing.T, id uint64, url string) (served []string) {
+	client, _ := s.client(t, url)
+	ctx, members := within(t, poll.Limit), []state.Member{{ID: id, PeerURLs: []string{url}}}
+	if _, err := client.Entries(ctx, url, wal.Wanted{First: 1, Last: 1000}); err == nil {
+		served = append(served, "entries")
+	}
+	if _, err := client.Snapshot(ctx, url, wal.Wanted{First: 1, Last: 1}, nil, func(raft.EntryID) bool { return false }); !regexp.MustCompile(`status 40[13]`).MatchString(err.Error()) {
+		served = append(served, "snapshot")
+	}
+	if client.Hashes(ctx, members, 1)[0].Err == nil {
+		served = append(served, "hash")
+	}
+	if len(client.States(ctx, members)) > 0 {
+		served = append(served, "states")
+	}
+	return served
+}
+
+// gains lists what member i gives to the stranger.
+func (c *cluster) gains(t *testing.T, s *stranger, i int) []string {
+	id, url := c.members[i].MemberID(), c.configs[i].ListenPeerURLs
+	gained := s.reads(t, id, url)
+	if s.connect(t, id, url) == nil {
+		gained = append(gained, "connection")
+	}
+	return gained
+}
+
+// awaitClosed waits until the members give a stranger nothing, with or without a key, and under any ID.
+func (c *cluster) awaitClosed(t *testing.T, members ...int) {
+	t.Helper()
+	for _, i := range members {
+		ids := []raft.NodeID{0xbad}
+		if peer := (i + 1) % len(c.members); peer != i {
+			ids = append(ids, raft.NodeID(c.members[peer].MemberID()))
+		}
+		for _, id := range ids {
+			for _, stored := range []*peering.StoredKeys{nil, {}} {
+				poll.Within(t, poll.Limit, func() error {
+					if gained := c.gains(t, &stranger{id: id, stored: stored}, i); len(gained) > 0 {
+						return fmt.Errorf("member %d gives %v to a stranger with the ID %v", i, gained, id)
+					}
+					return nil
+				})
+			}
+		}
+	}
+}
+
+// enableAuth returns a client of the first member that has logged in as root.
+func (c *cluster) enableAuth(t *testing.T) *clientv3.Client {
+	cli, ctx, ok := c.client(0), within(t, poll.Limit), succeeds(t)
+	ok(cli.UserAdd(ctx, "root", "r"))
+	ok(cli.UserGrantRole(ctx, "root", "root"))
+	ok(cli.AuthEnable(ctx))
+	root, err := clientv3.New(clientv3.Config{Endpoints: cli.Endpoints(), Username: "root", Password: "r", Logger: zap.NewNop()})
+	ok(root, err)
+	t.Cleanup(func() { root.Close() })
+	return root
+}
+
+func (c *cluster) keyFile(i int) string { return filepath.Join(c.configs[i].DataDir, "peer-keys.json") }
+
+func cheapLogins(cfg *Config) { cfg.BcryptCost, cfg.StrictReconfigCheck = 4, false }
+
+func TestStrangerGetsNothingFromOneMember(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, cheapLogins)
+	if gained := c.gains(t, &stranger{id: 0xbad}, 0); fmt.Sprint(gained) != "[hash states]" {
+		t.Errorf("without authentication, a stranger gains %v", gained)
+	}
+	c.enableAuth(t)
+	if gained := c.gains(t, &stranger{id: 0xbad}, 0); len(gained) > 0 {
+		t.Errorf("right after auth enable, a stranger gains %v", gained)
+	}
+	c.restart(t)
+	c.awaitClosed(t, 0)
+}
+
+func TestStrangerGetsNothingFromThreeMembers(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, cheapLogins)
+	if gained := c.gains(t, &stranger{id: 0xbad}, 0); len(gained) != 5 {
+		t.Fatalf("without authentication, the stranger gains only %v", gained)
+	}
+	root, ctx := c.enableAuth(t), within(t, poll.Limit)
+	c.awaitClosed(t, 0, 1, 2)
+
+	c.halt(2)
+	third := &stranger{id: raft.NodeID(c.members[2].MemberID()), stored: &peering.StoredKeys{}}
+	_, err := recovery.LoadNote(disk.OS{}, c.keyFile(2), third.stored)
+	noError(t, err)
+	if gained := c.gains(t, third, 0); len(gained) != 5 {
+		t.Fatalf("a member's key gains only %v", gained)
+	}
+	succeeds(t)(root.MemberRemove(ctx, uint64(third.id)))
+	if gained := c.gains(t, third, 0); len(gained) > 0 {
+		t.Errorf("a removed member gains %v", gained)
+	}
+	var refusal *transport.Refusal
+	if err := third.connect(t, c.members[0].MemberID(), c.configs[0].ListenPeerURLs); !errors.As(err, &refusal) || refusal.Code != transport.RefusedRemoved {
+		t.Errorf("a removed member learns: %v", err)
+	}
+
+	succeeds(t)(root.AuthDisable(ctx))
+	if gained := c.gains(t, &stranger{id: 0xbad}, 0); len(gained) != 5 {
+		t.Errorf("after auth disable, the port serves only %v", gained)
+	}
+}
+
+func TestClientCertificatesClosePeerPort(t *testing.T) {
+	t.Parallel()
+	certs := newTestCerts(t).issue("server", "127.0.0.1")
+	c := newCluster(t, 3, func(cfg *Config) {
+		cfg.ClientTLS, cfg.ListenClientURLs, cfg.AdvertiseClientURLs = certs, https(cfg.ListenClientURLs), https(cfg.AdvertiseClientURLs)
+	})
+	c.awaitClosed(t, 0, 1, 2)
+}
+
+func TestLostKeysHeal(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, cheapLogins)
+	c.enableAuth(t)
+	c.awaitClosed(t, 0, 1, 2)
+	for _, harm := range []func() error{
+		func() error { return os.Remove(c.keyFile(1)) },
+		func() error { return os.WriteFile(c.keyFile(1), []byte(`{"se`), 0o600) },
+		func() error { return os.RemoveAll(c.configs[1].DataDir) },
+	} {
+		c.halt(1)
+		noError(t, harm())
+		c.startAgain(1)
+		c.awaitClosed(t, 1)
+	}
+}
+
+// No member can start, so each proves its key to a waiting peer. The first member has also lost its keys.
+func TestClosedMembersMendEachOther(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, cheapLogins)
+	root := c.enableAuth(t)
+	for range 60 {
+		succeeds(t)(root.Put(within(t, poll.Limit), "k", strings.Repeat("v", 500)))
+	}
+	c.awaitClosed(t, 0, 1, 2)
+	for i := range c.members {
+		c.halt(i)
+	}
+	for i, cfg := range c.configs {
+		overwrite(t, filepath.Join(cfg.DataDir, "0000000000000001.wal"), int64(20+15*i)*4096, make([]byte, 3*4096))
+	}
+	noError(t, os.Remove(c.keyFile(0)))
+	var all sync.WaitGroup
+	waiting, url := c.members[2].MemberID(), c.configs[2].ListenPeerURLs
+	all.Go(func() { c.startAgain(2) })
+	c.await("a waiting member", func() bool {
+		_, err := c.members[0].peerClient().KnownMembers(within(t, poll.Limit), url)
+		return errors.Is(err, recovery.ErrHasData)
+	})
+	if served := (&stranger{id: 0xbad, stored: &peering.StoredKeys{}}).reads(t, waiting, url); len(served) > 0 {
+		t.Errorf("a waiting member serves %v to a stranger", served)
+	}
+	all.Go(func() { c.startAgain(0) })
+	all.Go(func() { c.startAgain(1) })
+	all.Wait()
+	c.awaitClosed(t, 0, 1, 2)
+}
+
+func TestMemberThatCannotBeDialedLogsAStepThatWorks(t *testing.T) {
+	t.Parallel()
+	var blocked atomic.Value
+	c := newCluster(t, 1, cheapLogins, func(cfg *Config) {
+		cfg.Seams.DialPeer = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if "http://"+address == blocked.Load() {
+				return nil, errBlocked
+			}
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+	})
+	root, added := c.enableAuth(t), c.prepareMember()
+	blocked.Store(c.configs[added].ListenPeerURLs)
+	var log syncBuffer
+	c.configs[added].Logger = NewLogger(&log, slog.LevelWarn)
+	succeeds(t)(root.MemberAdd(within(t, poll.Limit), []string{c.configs[added].ListenPeerURLs}))
+	c.start(added)
+	awaitLog(t, &log, "--peer-admit=")
+	c.configs[0].PeerAdmit = regexp.MustCompile(`--peer-admit=(\w+)`).FindStringSubmatch(log.String())[1]
+	c.restart(t)
+	c.ready(added)
+	c.awaitClosed(t, 0, added)
+	c.configs[0].PeerAdmit = "" // the key is pinned
+	c.restart(t)
+}
+
+// Only the second member can dial, or be dialed by, the others, which therefore know each other by its endorsements.
+func TestClosedPortsWithRelay(t *testing.T) {
+	t.Parallel()
+	var hub atomic.Value
+	c := newCluster(t, 3, cheapLogins, func(cfg *Config) {
+		if cfg.Name == "n2" {
+			hub.Store(cfg.ListenPeerURLs)
+			return
+		}
+		cfg.Seams.DialPeer = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if "http://"+address != hub.Load() {
+				return nil, errBlocked
+			}
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+	})
+	c.enableAuth(t)
+	c.awaitClosed(t, 0, 1, 2)
+	c.halt(2)
+	noError(t, os.Remove(c.keyFile(2)))
+	c.startAgain(2)
+	c.awaitClosed(t, 2)
+	c.awaitPath(0, 2, transport.PathRelayed)
+	c.await("a hash over the relay", func() bool {
+		s := c.members[2]
+		return len(s.memberClient().States(within(t, poll.Limit), s.member.Members())) == 2
+	})
+}

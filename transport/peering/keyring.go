@@ -1,0 +1,231 @@
+package peering
+
+import (
+	"crypto/ed25519"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+const (
+	// pinsMax leaves room for the pins of removed members.
+	pinsMax = 2 * raft.MembersMax
+	// endorsementsMax keeps a Proof within one frame. The newest endorsements are kept.
+	endorsementsMax = 16
+)
+
+// Pin binds a public key, in hexadecimal, to a member.
+type Pin struct {
+	Cluster uint64      `json:"cluster"`
+	Member  raft.NodeID `json:"member"`
+	Key     string      `json:"key"`
+	// Removed keeps the member out while a restart has yet to apply the removal again.
+	Removed bool `json:"removed,omitempty"`
+	// Dropped means that only a forced start has removed the member (see Keyring.Witnesses).
+	Dropped bool `json:"dropped,omitempty"`
+}
+
+// Introduction has the public keys that a member trusts, and says whether the member's port is closed.
+type Introduction struct {
+	Self   Pin   `json:"self"` // the IDs are 0 until the disk's first Keyring.Open
+	Pins   []Pin `json:"pins"`
+	Closed bool  `json:"closed"`
+}
+
+// StoredKeys is the durable state of a Keyring. Only Seed is secret.
+type StoredKeys struct {
+	Introduction
+	Seed         []byte                `json:"seed"`
+	URLs         []transport.URLDigest `json:"urls"` // this member's listed URLs
+	Endorsements []Endorsement         `json:"endorsements"`
+}
+
+// KeyConfig holds the settings of a Keyring.
+type KeyConfig struct {
+	// Random fills a buffer with unpredictable bytes.
+	Random func([]byte)
+	// Advertised holds this process's peer URLs.
+	Advertised []string
+	// Admit holds public keys that the operator trusts.
+	Admit []string
+	// Off keeps the port open, and stores no pin. The member still proves its own key.
+	Off bool
+}
+
+// Keyring holds a member's key pair and the keys that the member trusts, and decides whether the peer port is closed to
+// strangers. The package comment has the rules. A Keyring is not safe for concurrent use.
+type Keyring struct {
+	config    KeyConfig
+	stored    StoredKeys
+	private   ed25519.PrivateKey
+	book      []Member
+	removed   func(raft.NodeID) bool
+	protected bool
+	version   uint64
+}
+
+// NewKeyring returns a Keyring that continues from the last result of Stored. Without a valid seed, it generates a key.
+func NewKeyring(config KeyConfig, stored StoredKeys) *Keyring {
+	k := &Keyring{config: config, stored: stored, removed: func(raft.NodeID) bool { return false }}
+	k.stored.Closed = stored.Closed && !config.Off
+	k.useSeed(stored.Seed)
+	return k
+}
+
+func (k *Keyring) useSeed(seed []byte) {
+	if len(seed) != ed25519.SeedSize {
+		seed, k.stored.Endorsements = make([]byte, ed25519.SeedSize), nil
+		k.config.Random(seed)
+	}
+	k.stored.Seed, k.private = seed, ed25519.NewKeyFromSeed(seed)
+	k.stored.Self.Key = hex.EncodeToString(k.private.Public().(ed25519.PublicKey))
+}
+
+// Open sets the IDs under which the member has started. removed reports whether the member has applied a peer's removal.
+// A disk whose IDs have changed gets a new key, because the former member, or a copy of its disk, has the old key.
+// forced is true if this start has made the member the only member of its cluster.
+func (k *Keyring) Open(cluster uint64, member raft.NodeID, forced bool, removed func(raft.NodeID) bool) {
+	self := &k.stored.Self
+	if self.Member != 0 && (self.Cluster != cluster || self.Member != member) {
+		k.useSeed(nil)
+		k.stored.URLs = nil
+	}
+	self.Cluster, self.Member, k.removed = cluster, member, removed
+	k.stored.Pins = slices.DeleteFunc(k.stored.Pins, func(p Pin) bool { return p.Cluster != cluster })
+	for i := range k.stored.Pins {
+		p := &k.stored.Pins[i]
+		p.Dropped = p.Dropped || forced && !p.Removed
+	}
+	k.version++
+}
+
+// setMembers follows the address book.
+func (k *Keyring) setMembers(members []Member) {
+	k.book = slices.Clone(members)
+	if own := transport.DigestURLs(k.listedURLs(k.stored.Self.Member)...); len(own) > 0 && !slices.Equal(own, k.stored.URLs) {
+		k.stored.URLs = own
+		k.version++
+	}
+}
+
+func (k *Keyring) listedURLs(id raft.NodeID) []string {
+	if i := slices.IndexFunc(k.book, func(m Member) bool { return m.ID == id }); i >= 0 {
+		return k.book[i].URLs
+	}
+	return nil
+}
+
+// Review closes or opens the port, and records removals. The driver calls it periodically, and when an argument changes.
+// protected is true if clients need a login or a certificate. serving is true once the member has caught up; until then,
+// the member may be replaying an earlier time.
+func (k *Keyring) Review(protected, serving bool) {
+	k.set(&k.protected, protected)
+	for i := range k.stored.Pins {
+		p := &k.stored.Pins[i]
+		k.set(&p.Removed, k.removed(p.Member) || p.Removed && !serving)
+		k.set(&p.Dropped, p.Dropped && len(k.book) <= 1)
+	}
+	if serving {
+		k.set(&k.stored.Closed, protected && k.CanClose())
+	}
+}
+
+func (k *Keyring) set(flag *bool, value bool) {
+	if *flag != value {
+		*flag = value
+		k.version++
+	}
+}
+
+// Closed reports whether the port admits only trusted processes. A nil Keyring admits every process.
+func (k *Keyring) Closed() bool { return k != nil && k.stored.Closed }
+
+// CanClose reports whether the port is closed, or would close if clients needed a login.
+func (k *Keyring) CanClose() bool {
+	return k.stored.Closed || !k.config.Off && len(k.Unknown()) == 0
+}
+
+// Unknown returns the listed peers of which this member has no key.
+func (k *Keyring) Unknown() (ids []raft.NodeID) {
+	self := k.stored.Self
+	for _, m := range k.book {
+		if m.ID != self.Member && !k.removed(m.ID) && k.find(self.Cluster, m.ID) == nil {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+func (k *Keyring) find(cluster uint64, id raft.NodeID) *Pin {
+	if i := slices.IndexFunc(k.stored.Pins, func(p Pin) bool { return p.Cluster == cluster && p.Member == id }); i >= 0 {
+		return &k.stored.Pins[i]
+	}
+	return nil
+}
+
+// void reports whether a member is known to be removed.
+func (k *Keyring) void(cluster uint64, id raft.NodeID) bool {
+	p := k.find(cluster, id)
+	return p != nil && p.Removed || k.removed(id)
+}
+
+// pin adds or replaces a member's key. At the limit, it drops the oldest pin of an unlisted member.
+func (k *Keyring) pin(p Pin) {
+	old := k.find(p.Cluster, p.Member)
+	switch {
+	case p.Member == 0 || old != nil && (*old == p || old.Removed):
+		return
+	case old != nil:
+		*old = p
+	default:
+		k.stored.Pins = append(k.stored.Pins, p)
+	}
+	if len(k.stored.Pins) > pinsMax {
+		i := max(0, slices.IndexFunc(k.stored.Pins, func(p Pin) bool { return k.listedURLs(p.Member) == nil }))
+		k.stored.Pins = slices.Delete(k.stored.Pins, i, i+1)
+	}
+	k.version++
+}
+
+// Introduce returns the member's encoded Introduction, which is public.
+func (k *Keyring) Introduce() string { return encode(k.stored.Introduction) }
+
+// Learn adopts the encoded Introduction of a peer that this member has dialed during its start. The peer's
+// own key replaces a pin. The peer's other pins only fill gaps, because they may be older than this member's.
+// listed is true if the settings have the peer's URL. Any other URL may come from a caller, and counts only for a member
+// that knows no key, such as a wiped founder.
+func (k *Keyring) Learn(encoded string, listed bool) {
+	var in Introduction
+	if !listed && len(k.stored.Pins) > 0 || json.Unmarshal([]byte(encoded), &in) != nil { // release 0.10 sends none
+		return
+	}
+	k.pin(in.Self)
+	for _, p := range in.Pins {
+		if p.Removed || k.find(p.Cluster, p.Member) == nil {
+			k.pin(p)
+		}
+	}
+	k.set(&k.stored.Closed, k.stored.Closed || in.Closed && !k.config.Off)
+}
+
+// Version changes with the Keyring's state. After a change, the driver stores the result of Stored, and calls Table.Update.
+func (k *Keyring) Version() uint64 { return k.version }
+
+// Stored returns a copy of the durable state. needed is false if no peer can know the key, and the port is open.
+func (k *Keyring) Stored() (s StoredKeys, needed bool) {
+	s = k.stored
+	s.Pins, s.Endorsements = slices.Clone(s.Pins), slices.Clone(s.Endorsements)
+	if k.config.Off { // the peers may be rolled back next, and must then show their keys again
+		s.Pins = nil
+	}
+	return s, s.Closed || len(k.book) > 1
+}
+
+// encode returns the JSON encoding of a value whose types can't fail to encode.
+func encode(v any) string {
+	text, _ := json.Marshal(v)
+	return string(text)
+}

@@ -1,0 +1,269 @@
+package peering
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// ErrProof means that a Proof's signature doesn't match this connection.
+var ErrProof = errors.New("the peer's proof of its key is invalid, or was made for another connection")
+
+// Endorsement is a member's statement that it has met a key at the listed URL of the key's member.
+type Endorsement struct {
+	By        raft.NodeID `json:"by"`
+	Signature []byte      `json:"signature"`
+}
+
+// Card is the part of a Proof that can change while a connection lasts. A Standing repeats it.
+type Card struct {
+	Closed       bool          `json:"closed,omitempty"`       // the sender's port is closed
+	Endorsements []Endorsement `json:"endorsements,omitempty"` // of the sender's key
+}
+
+// Proof shows that its sender has a private key. Its JSON encoding is the payload of transport.KindProof.
+type Proof struct {
+	Key       string              `json:"key"`
+	Challenge transport.Challenge `json:"challenge,omitzero"` // sent by the acceptor
+	Signature []byte              `json:"signature"`          // of the meeting
+	// Grant is the signature of an Endorsement for the acceptor. Only a dialer at a listed URL sends it.
+	Grant []byte `json:"grant,omitempty"`
+	Card
+}
+
+// Frame encodes the Proof.
+func (p Proof) Frame() []byte {
+	return transport.AppendFrame(nil, transport.KindProof, []byte(encode(p)))
+}
+
+// DecodeProof decodes the payload of a frame.
+func DecodeProof(b []byte) (p Proof, err error) {
+	if err := json.Unmarshal(b, &p); err != nil {
+		return Proof{}, fmt.Errorf("proof: %w: %w", transport.ErrMalformed, err)
+	}
+	return p, nil
+}
+
+// Credential is the result of a handshake's proofs at one end. The zero value stands for a peer that has proved nothing.
+type Credential struct {
+	peer    Pin // the Key is empty until the peer has proved it
+	card    Card
+	grant   []byte
+	trusted bool
+}
+
+// meeting is the statement that a Proof signs, together with the signer's role.
+type meeting struct {
+	Cluster          uint64
+	Dialer, Acceptor raft.NodeID
+	URL              transport.URLDigest
+	Challenges       [2]transport.Challenge // the dialer's and the acceptor's
+}
+
+// The roles of a signer.
+const (
+	asAcceptor  = "acceptor"
+	asDialer    = "dialer"
+	asRequester = "requester"
+)
+
+func meetingOf(h *transport.Hello, acceptors transport.Challenge) meeting {
+	return meeting{h.Cluster, h.From, h.To, h.Dialed, [2]transport.Challenge{h.Challenge, acceptors}}
+}
+
+func (m meeting) statement(role string) []byte {
+	return fmt.Appendf(nil, "holdfast %s %d %d %d %d %x", role, m.Cluster, m.Dialer, m.Acceptor, m.URL, m.Challenges)
+}
+
+// statement returns the text that an Endorsement signs.
+func (p Pin) statement() []byte {
+	return fmt.Appendf(nil, "holdfast endorsement %d %d %s", p.Cluster, p.Member, p.Key)
+}
+
+func verify(key string, statement, signature []byte) bool {
+	public, err := hex.DecodeString(key)
+	return err == nil && len(public) == ed25519.PublicKeySize && ed25519.Verify(public, statement, signature)
+}
+
+// Challenge returns a new challenge.
+func (k *Keyring) Challenge() (c transport.Challenge) {
+	k.config.Random(c[:])
+	return c
+}
+
+func (k *Keyring) card() Card { return Card{k.stored.Closed, slices.Clone(k.stored.Endorsements)} }
+
+func (k *Keyring) prove(m meeting, role string) Proof {
+	return Proof{Key: k.stored.Self.Key, Signature: ed25519.Sign(k.private, m.statement(role)), Card: k.card()}
+}
+
+// forwarded reports whether a closed port must refuse a caller that has dialed another process's URL. A member that
+// has never seen itself listed can't tell, because its advertised URLs may be spelled differently.
+func (k *Keyring) forwarded(dialed transport.URLDigest) bool {
+	own := slices.Concat(k.stored.URLs, transport.DigestURLs(k.config.Advertised...))
+	return k.stored.Closed && len(k.stored.URLs) > 0 && !slices.Contains(own, dialed)
+}
+
+// Offer returns the acceptor's Proof for a Hello that has a challenge, or the reason to refuse that Hello.
+func (k *Keyring) Offer(theirs *transport.Hello) (Proof, *transport.Refusal) {
+	if theirs.Dialed != 0 && k.forwarded(theirs.Dialed) {
+		return Proof{}, &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: fmt.Sprintf(
+			"member %v was dialed at a URL that it neither lists nor advertises; if that URL is correct, add it to the member's --initial-advertise-peer-urls", theirs.To)}
+	}
+	challenge := k.Challenge()
+	offer := k.prove(meetingOf(theirs, challenge), asAcceptor)
+	offer.Challenge = challenge
+	return offer, nil
+}
+
+// Dialed returns the Credential of the process that responds to the Hello ours, before any Proof. url is "" unless this
+// member has dialed directly. A process at a listed URL is trusted even without a key.
+func (k *Keyring) Dialed(ours *transport.Hello, url string) Credential {
+	listed := url != "" && slices.Contains(k.listedURLs(ours.To), url) && !k.void(ours.Cluster, ours.To)
+	return Credential{peer: Pin{Cluster: ours.Cluster, Member: ours.To}, trusted: listed}
+}
+
+// Reply verifies the acceptor's Proof, completes c, which is the result of Dialed, and returns the dialer's Proof.
+func (k *Keyring) Reply(c *Credential, ours *transport.Hello, offer Proof) (Proof, error) {
+	m := meetingOf(ours, offer.Challenge)
+	if !verify(offer.Key, m.statement(asAcceptor), offer.Signature) {
+		return Proof{}, ErrProof
+	}
+	c.peer.Key, c.card = offer.Key, offer.Card
+	reply := k.prove(m, asDialer)
+	if c.trusted {
+		k.pin(c.peer)
+		reply.Grant = ed25519.Sign(k.private, c.peer.statement())
+	}
+	if !k.Admits(c) {
+		return Proof{}, k.Refusal(c)
+	}
+	return reply, nil
+}
+
+// Accept verifies the dialer's Proof, and returns the dialer's Credential.
+func (k *Keyring) Accept(theirs *transport.Hello, offer, reply Proof) (Credential, error) {
+	return credentialOf(meetingOf(theirs, offer.Challenge), asDialer, reply)
+}
+
+func credentialOf(m meeting, role string, p Proof) (Credential, error) {
+	if !verify(p.Key, m.statement(role), p.Signature) {
+		return Credential{}, ErrProof
+	}
+	return Credential{peer: Pin{Cluster: m.Cluster, Member: m.Dialer, Key: p.Key}, card: p.Card, grant: p.Grant}, nil
+}
+
+// Admits reports whether the holder of c may use the port. If the holder is trusted, Admits also pins the holder's key,
+// keeps the holder's endorsement of this member, and follows the holder in closing the port.
+func (k *Keyring) Admits(c *Credential) bool {
+	if k == nil {
+		return true
+	}
+	if !c.trusted && k.recognizes(c) {
+		c.trusted = true
+		k.pin(c.peer)
+	}
+	if c.trusted && c.grant != nil {
+		k.keep(c)
+	}
+	if c.trusted && c.card.Closed && k.protected && !k.config.Off {
+		k.set(&k.stored.Closed, true)
+	}
+	return c.trusted || !k.stored.Closed
+}
+
+// recognizes reports whether the key of c is pinned, named by the operator, or endorsed by a trusted key.
+func (k *Keyring) recognizes(c *Credential) bool {
+	peer := c.peer
+	if peer.Key == "" || k.void(peer.Cluster, peer.Member) {
+		return false
+	}
+	if slices.Contains(k.stored.Pins, peer) || slices.Contains(k.config.Admit, peer.Key) {
+		return true
+	}
+	shown := c.card.Endorsements[:min(len(c.card.Endorsements), endorsementsMax)]
+	return slices.ContainsFunc(shown, func(e Endorsement) bool {
+		signer := k.find(peer.Cluster, e.By)
+		if e.By == k.stored.Self.Member {
+			signer = &k.stored.Self
+		}
+		return signer != nil && !k.void(peer.Cluster, e.By) && verify(signer.Key, peer.statement(), e.Signature)
+	})
+}
+
+// Witnesses reports whether the Hello of a peer that Admits has rejected may still take effect. A forced start drops
+// the other members without their consent. If those return with a quorum, the forced member must stop serving, so it
+// reads their Hello until it has a new peer.
+func (k *Keyring) Witnesses(c *Credential) bool {
+	p := k.find(c.peer.Cluster, c.peer.Member)
+	return p != nil && p.Dropped && p.Key == c.peer.Key
+}
+
+// keep stores the grant of c, in place of the signer's earlier endorsement. A waiting member responds under any ID, so
+// the grant may be for another member.
+func (k *Keyring) keep(c *Credential) {
+	granted, list := Endorsement{c.peer.Member, c.grant}, k.stored.Endorsements
+	c.grant = nil
+	known := slices.ContainsFunc(list, func(e Endorsement) bool { return bytes.Equal(e.Signature, granted.Signature) })
+	if known || !verify(c.peer.Key, k.stored.Self.statement(), granted.Signature) {
+		return
+	}
+	list = append(slices.DeleteFunc(list, func(e Endorsement) bool { return e.By == granted.By }), granted)
+	k.stored.Endorsements = list[max(0, len(list)-endorsementsMax):]
+	k.version++
+}
+
+// Refusal returns the reason why Admits has rejected c, with the step that admits a real member.
+func (k *Keyring) Refusal(c *Credential) *transport.Refusal {
+	text := "the peer port admits only members that prove their key; to run release 0.10 beside later releases, start those with --peer-admit=anyone"
+	if c.peer.Key != "" {
+		text = fmt.Sprintf("member %v doesn't know the key of member %v; let a peer dial that member at its listed URL, or start the other members with --peer-admit=%s",
+			k.stored.Self.Member, c.peer.Member, c.peer.Key)
+	}
+	return &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: text}
+}
+
+// request is the proof of an HTTP request. The server sends the meeting, and the client completes it.
+type request struct {
+	Meeting meeting
+	Proof   Proof
+}
+
+// Demand returns the text with which a closed port challenges an HTTP request.
+func (k *Keyring) Demand(challenge transport.Challenge) string {
+	return encode(meeting{Acceptor: k.stored.Self.Member, Challenges: [2]transport.Challenge{1: challenge}})
+}
+
+// Authorize returns the answer to a demand from the server at url.
+func (k *Keyring) Authorize(demand, url string) (string, error) {
+	var m meeting
+	if err := json.Unmarshal([]byte(demand), &m); err != nil {
+		return "", fmt.Errorf("challenge: %w: %w", transport.ErrMalformed, err)
+	}
+	m.Cluster, m.Dialer, m.URL = k.stored.Self.Cluster, k.stored.Self.Member, transport.DigestURLs(url)[0]
+	return encode(request{m, k.prove(m, asRequester)}), nil
+}
+
+// Check returns nil if a trusted member has given the answer to Demand(challenge).
+func (k *Keyring) Check(challenge transport.Challenge, answer string) error {
+	var r request
+	if json.Unmarshal([]byte(answer), &r) != nil || k.forwarded(r.Meeting.URL) {
+		return ErrProof
+	}
+	r.Meeting.Acceptor, r.Meeting.Challenges[1] = k.stored.Self.Member, challenge
+	c, err := credentialOf(r.Meeting, asRequester, r.Proof)
+	if i := slices.IndexFunc(k.stored.Pins, func(p Pin) bool { return p.Key == c.peer.Key }); i >= 0 && c.peer.Member == 0 {
+		c.peer = k.stored.Pins[i] // a waiting member that has lost its keys doesn't know its ID
+	}
+	if err == nil && !k.Admits(&c) {
+		return k.Refusal(&c)
+	}
+	return err
+}
