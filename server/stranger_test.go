@@ -152,7 +152,9 @@ func (c *cluster) enableAuth(t *testing.T) *clientv3.Client {
 	return root
 }
 
-func (c *cluster) keyFile(i int) string { return filepath.Join(c.configs[i].DataDir, "peer-keys.json") }
+func (c *cluster) keyFile(i int) string {
+	return filepath.Join(c.configs[i].DataDir, "member/peer-keys.json")
+}
 
 func cheapLogins(cfg *Config) { cfg.BcryptCost, cfg.StrictReconfigCheck = 4, false }
 
@@ -240,7 +242,7 @@ func TestClosedMembersMendEachOther(t *testing.T) {
 		c.halt(i)
 	}
 	for i, cfg := range c.configs {
-		overwrite(t, filepath.Join(cfg.DataDir, "0000000000000001.wal"), int64(20+15*i)*4096, make([]byte, 3*4096))
+		overwrite(t, filepath.Join(cfg.DataDir, "member/wal/0000000000000001.wal"), int64(20+15*i)*4096, make([]byte, 3*4096))
 	}
 	noError(t, os.Remove(c.keyFile(0)))
 	var all sync.WaitGroup

@@ -75,7 +75,7 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 // resources that Open acquired.
 func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started, error)) error {
 	fs, guard := m.guardFiles(fs)
-	m.keys.Load(fs, filepath.Join(m.set.DataDir, keyFileName), m.set, m.log)
+	m.keys.Load(fs, filepath.Join(m.set.MemberDir, keyFileName), m.set, m.log)
 	started, err := start(m.replicaConfig(fs))
 	if err != nil {
 		return err

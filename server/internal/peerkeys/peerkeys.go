@@ -33,7 +33,7 @@ func (f *File) Load(fs disk.FS, name string, set *settings.Settings, log *slog.L
 	if err != nil {
 		log.Warn("cannot read this member's peer keys; using a new key", "file", name)
 	}
-	if err != nil || found && recovery.IsNew(fs, set.DataDir, set.WALDir) {
+	if err != nil || found && recovery.IsNew(fs, set.MemberDir, set.WALDir) {
 		stored = peering.StoredKeys{}
 	}
 	admit, off := set.AdmittedPeers()
