@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/server/settings"
+	"github.com/holdfast-db/holdfast/transport/peering"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
@@ -353,7 +354,7 @@ func (*impatient) Sleep(time.Duration) error { return context.Canceled }
 
 // tryOnce returns the error of an empty member's first attempt to found or join a cluster.
 func tryOnce(s *settings.Settings, log *slog.Logger) error {
-	finder := identity.Finder{Settings: s, Peers: &peerhttp.Client{Settings: s, Log: log}, Log: log}
+	finder := identity.Finder{Settings: s, Peers: &peerhttp.Client{Settings: s, Log: log, Keys: newKeys(peering.StoredKeys{})}, Log: log}
 	cfg := replica.Config{FS: disk.NewMem(), Dir: s.DataDir, Member: raft.NodeID(s.Member), Cluster: s.Cluster}
 	set, err := finder.Prepare(cfg.FS)
 	if err == nil {

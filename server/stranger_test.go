@@ -1,12 +1,16 @@
 package server
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -36,7 +40,7 @@ import (
 type stranger struct {
 	tcp.Handler // nil: a refused stranger gets no frame and no snapshot
 	id          raft.NodeID
-	stored      *peering.StoredKeys // nil: the stranger has no key, like release 0.10
+	stored      *peering.StoredKeys // nil: the stranger's Hello has no key, as in release 0.10
 	outcomes    chan error
 }
 
@@ -60,12 +64,14 @@ func (s *stranger) client(t *testing.T, url string) (*peerhttp.Client, recovery.
 		t.Fatalf("the member list must stay public: %v", err)
 	}
 	client.Settings.Cluster = roster.Cluster
-	if s.stored != nil {
-		stored := *s.stored
-		stored.Introduction = peering.Introduction{Self: peering.Pin{Cluster: roster.Cluster, Member: s.id}}
-		client.Keys = &peerkeys.File{Keys: tcp.NewKeys(peering.NewKeyring(peering.KeyConfig{Random: func(b []byte) { rand.Read(b) }}, stored))}
-	}
+	stored := *cmp.Or(s.stored, &peering.StoredKeys{})
+	stored.Introduction = peering.Introduction{Self: peering.Pin{Cluster: roster.Cluster, Member: s.id}}
+	client.Keys = newKeys(stored)
 	return client, roster
+}
+
+func newKeys(stored peering.StoredKeys) *peerkeys.File {
+	return &peerkeys.File{Keys: tcp.NewKeys(peering.NewKeyring(peering.KeyConfig{Random: func(b []byte) { rand.Read(b) }}, stored))}
 }
 
 // connect returns the outcome of a dial of the member to at url. The acceptor's Hello counts as success.
@@ -80,7 +86,7 @@ func (s *stranger) connect(t *testing.T, to uint64, url string) error {
 	s.outcomes = make(chan error, 1)
 	config := tcp.Config{Self: func() transport.Hello { return hello }, Handler: s}
 	config.Vet = func(transport.Hello) *transport.Refusal { s.OnUnreachable(0, nil); return &transport.Refusal{} }
-	if client.Keys != nil {
+	if s.stored != nil {
 		config.Keys = client.Keys.Keys
 	}
 	network, err := tcp.New(config)
@@ -285,6 +291,82 @@ func TestMemberThatCannotBeDialedLogsAStepThatWorks(t *testing.T) {
 	c.awaitClosed(t, 0, added)
 	c.configs[0].PeerAdmit = "" // the key is pinned
 	c.restart(t)
+}
+
+func TestMemberThatCannotDialClosesWithAPeersKey(t *testing.T) {
+	t.Parallel()
+	var mute atomic.Bool
+	c := newCluster(t, 3, cheapLogins, func(cfg *Config) {
+		name := cfg.Name
+		cfg.Seams.DialPeer = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if name == "n3" && mute.Load() {
+				return nil, errBlocked
+			}
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+	})
+	c.enableAuth(t)
+	c.awaitClosed(t, 0, 1, 2)
+	c.halt(2)
+	mute.Store(true)
+	noError(t, os.Remove(c.keyFile(2)))
+	c.startAgain(2)
+	if gained := c.gains(t, &stranger{id: 0xbad}, 2); len(gained) == 0 {
+		t.Fatal("a member that knows no key has closed its port")
+	}
+	var peer peering.StoredKeys
+	_, err := recovery.LoadNote(disk.OS{}, c.keyFile(0), &peer)
+	noError(t, err)
+	c.halt(2)
+	c.configs[2].PeerAdmit = peer.Self.Key
+	c.startAgain(2)
+	c.awaitClosed(t, 2)
+}
+
+// A caller can advertise any URL, so its response introduces no key, even at a URL of the settings.
+func TestStartingMemberLearnsKeysOnlyByDialing(t *testing.T) {
+	t.Parallel()
+	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Holdfast-Keys", `{"self":{"cluster":7,"member":777,"key":"abcd"},"closed":true}`)
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer peer.Close()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	noError(t, err)
+	defer listener.Close()
+	callers := &peerhttp.Callers{Keys: newKeys(peering.StoredKeys{})}
+	go callers.Accept(listener, func(conn net.Conn) { conn.Close() })
+	client := &peerhttp.Client{Settings: &settings.Settings{OtherPeerURLs: []string{peer.URL}}, Keys: callers.Keys, Indirect: callers.Dial}
+	client.Settings.ElectionMS = 10_000
+	ctx := within(t, poll.Limit)
+	go func() { // the caller redials, and responds as the peer would
+		hello := transport.AppendHello(nil, transport.Hello{From: 777, Duplex: true, URLs: peer.URL})
+		for {
+			conn, err := net.Dial("tcp", listener.Addr().String())
+			if err != nil {
+				return
+			}
+			conn.Write(transport.AppendFrame(nil, transport.KindHello, hello))
+			if r, err := http.ReadRequest(bufio.NewReader(conn)); err == nil {
+				response := httptest.NewRecorder()
+				peer.Config.Handler.ServeHTTP(response, r)
+				response.Result().Write(conn)
+			}
+			conn.Close()
+		}
+	}()
+	poll.Within(t, poll.Limit, func() error {
+		if len(callers.Hellos()) == 0 {
+			return errors.New("no caller")
+		}
+		return nil
+	})
+	for _, dials := range []bool{false, true} {
+		callers.Failed(peer.URL) // switches between the caller's connection and a dial
+		if _, err := client.KnownMembers(ctx, peer.URL); !errors.Is(err, recovery.ErrNoQuorum) || client.Keys.Closed() != dials {
+			t.Errorf("dials %t: error %v, adopted the introduction: %t", dials, err, client.Keys.Closed())
+		}
+	}
 }
 
 // Only the second member can dial, or be dialed by, the others, which therefore know each other by its endorsements.

@@ -77,6 +77,6 @@ var requestMutants = []mutant{
 		{"server/internal/driver/services.go", "	if reply.GrantedTTL == 0 {\n", "	if false {\n"},
 	}},
 	{id: "105a", name: "a dialler accepts any Hello of the member that it dialled", tests: "./transport/tcp", run: "TestDiallerChecksHelloToo", edits: []edit{
-		{"transport/tcp/handshake.go", "t.checkHello(ours, peer); refusal != nil", "t.checkHello(ours, peer); false"},
+		{"transport/tcp/handshake.go", "refusal != nil {\n\t\treturn peer, fmt.Errorf(", "false {\n\t\treturn peer, fmt.Errorf("},
 	}},
 }

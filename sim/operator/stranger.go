@@ -70,6 +70,10 @@ func (p *process) loadKeys() {
 	}
 	p.keys = p.w.newKeyring(p.address(), stored)
 	p.host.Keys, p.host.SaveKeys = p.keys, p.saveKeys
+	p.host.CanDial = func(url string) bool {
+		_, err := p.listening(url)
+		return err == nil
+	}
 }
 
 // reviewKeys does the periodic work of the server's driver.
@@ -77,7 +81,7 @@ func (p *process) reviewKeys() {
 	if p.keys == nil {
 		return
 	}
-	p.keys.Review(p.Replica.Apply.State().Auth().Enabled(), p.published)
+	p.keys.Review(p.Replica.Apply.State().Auth().Enabled(), p.published, p.Replica.Core.Status().Config.At.Index)
 	if p.keys.Version() != p.keysSaved {
 		p.sockets.ReviewKeys()
 		p.saveKeys()

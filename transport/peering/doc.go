@@ -52,13 +52,14 @@
 // A member trusts a key as the key of member M, and pins that key, in four cases:
 //
 //  1. The member has met the key by dialing one of M's listed URLs. The member then also grants M an endorsement, which is
-//     a signature of M's ID and key. M stores its endorsements, and shows them to all its peers.
+//     a signature of M's ID, key and URL. M stores its endorsements, and shows them to all its peers.
 //  2. M shows an endorsement that a pinned key has signed. This case serves one-way links, relays, moves, and a lagging
-//     member whose leader is unlisted: an endorsement remains valid while its signer is down.
+//     member whose leader is unlisted: an endorsement remains valid while its signer is down. A member that lists M only
+//     at other URLs rejects the endorsement, unless the signer's configuration was newer than the member's own.
 //  3. The member is starting, and has found the key in the [Introduction] of a peer that it has dialed at a URL of its
-//     settings. An empty disk learns in this way that the port is closed, before the disk holds any data. A member that
-//     must rejoin and knows no key also believes the first peer that it asks, which can be a caller: the argument doesn't cover that member.
-//  4. The operator has named the key (KeyConfig.Admit).
+//     settings. An empty disk learns in this way that the port is closed, before the disk holds any data. A response
+//     over a caller's connection introduces no key.
+//  4. The operator has named the key (KeyConfig.Admit), and no removed member is pinned with that key.
 //
 // A closed port gives a stranger nothing, for these reasons:
 //
@@ -68,20 +69,38 @@
 //   - A stranger can't borrow a member's proof. A signature covers both challenges, so it can't be replayed, and the
 //     signer's role, so it can't be reflected. A member may dial a stranger at a URL that is no longer listed, and the
 //     stranger could forward that connection to the real peer. A signature therefore covers both IDs and the dialed URL,
-//     and a closed acceptor signs only for its own URLs. Relayed and called-back connections have no URL, but a member
-//     opens them only through a trusted connection.
+//     and a closed acceptor signs only for its own URLs. An open acceptor marks its Proof for any other URL as Foreign, and
+//     neither end then trusts the other's key, except in case 1. An acceptor that has never seen itself listed can't tell.
+//     Relayed and called-back connections have no URL, but a closed member opens them only through a trusted connection.
 //   - Every input needs trust: frames, snapshots, the history and addresses in a Hello, a Refusal, repair reads, hashes,
 //     and the callers of a waiting member. A readmission needs no proof, because the peer fetches the request from the listed URL.
-//   - A removed member is a stranger to every member that has applied the removal: its key and its endorsements are
-//     void. It still gets the Refusal that reports its removal. No other key changes, so no absent member is stranded.
+//   - A removed member is a stranger to every member that has applied the removal and has dismissed its connections: its key
+//     and its endorsements are void. It still gets the Refusal that reports its removal. A serving member also drops the
+//     pins of unlisted IDs, and their connections end unless a remaining key has endorsed them. No other key changes, so no absent member is stranded.
 //     The exception is a member that a forced start has dropped, whose Hello can stop the forced member ([Keyring.Witnesses]).
 //
-// A member closes its port once it serves protected clients and has pinned a key of every listed peer, or once a trusted
-// peer has closed its own port. Release 0.10 has no key, and so keeps the ports open. The decision is stored, and a new
+// A member closes its port once it serves protected clients and has pinned a key of every listed peer. It also follows a
+// trusted peer that has closed its own port, unless the member serves unprotected clients. Release 0.10 has no key, and so keeps the
+// ports open; an open member drops the pin of a peer that shows no key at its listed URL. The decision is stored, and a new
 // member doesn't undo it. Only the end of the protection, or KeyConfig.Off, opens the port again.
 //
-// A dial of a listed URL needs no key at the other end, and replaces the pin. A lost key therefore heals at the next
-// dial. The price is that a process that has taken over M's URL is trusted as M until M is removed.
+// A dial of a listed URL needs no key at the other end, and its key replaces the pin for as long as the connection lasts. A
+// lost key therefore heals at the next dial.
+//
+// # Limits of the keys
+//
+// A stricter rule for any of these cases would lock out a real member:
+//
+//   - A process that has taken over M's URL is trusted as M until M is removed. A process at a former URL of M has the same
+//     trust at a member that has missed the move or doesn't list M, and at a member that starts with the Introduction of
+//     such a member. The pin lasts until the member reaches M at the new URL.
+//   - A pin of a listed ID outlasts its endorser, because a member that can't be dialed may have no other endorser. A trusted
+//     process can thus leave behind a key under another member's ID. A connection to that member's URL displaces the
+//     key, but two such keys can endorse each other again. A removal therefore doesn't reliably revoke a hostile member.
+//   - A member that has missed the start of the protection stays open until it applies that entry, or until it meets a
+//     closed, trusted peer during its start.
+//   - A member without pins that can dial no peer stays open until the operator names a peer's key.
+//   - A member that hasn't dialed a peer since that peer's rollback to 0.10 keeps the pin, and can close the ports beside that peer.
 //
 // The alternative, one secret for the cluster, needs an agreement on that secret, and a rotation after each removal.
 package peering

@@ -58,13 +58,16 @@ type KeyConfig struct {
 // Keyring holds a member's key pair and the keys that the member trusts, and decides whether the peer port is closed to
 // strangers. The package comment has the rules. A Keyring is not safe for concurrent use.
 type Keyring struct {
-	config    KeyConfig
-	stored    StoredKeys
-	private   ed25519.PrivateKey
-	book      []Member
-	removed   func(raft.NodeID) bool
-	protected bool
-	version   uint64
+	config             KeyConfig
+	stored             StoredKeys
+	private            ed25519.PrivateKey
+	book               []Member
+	removed            func(raft.NodeID) bool
+	running            bool       // Open has been called
+	protected, serving bool       // as of the last Review
+	newest             raft.Index // likewise
+	swept              bool       // no member has been removed since the last sweep
+	version            uint64
 }
 
 // NewKeyring returns a Keyring that continues from the last result of Stored. Without a valid seed, it generates a key.
@@ -93,7 +96,7 @@ func (k *Keyring) Open(cluster uint64, member raft.NodeID, forced bool, removed 
 		k.useSeed(nil)
 		k.stored.URLs = nil
 	}
-	self.Cluster, self.Member, k.removed = cluster, member, removed
+	self.Cluster, self.Member, k.removed, k.running = cluster, member, removed, true
 	k.stored.Pins = slices.DeleteFunc(k.stored.Pins, func(p Pin) bool { return p.Cluster != cluster })
 	for i := range k.stored.Pins {
 		p := &k.stored.Pins[i]
@@ -120,16 +123,43 @@ func (k *Keyring) listedURLs(id raft.NodeID) []string {
 
 // Review closes or opens the port, and records removals. The driver calls it periodically, and when an argument changes.
 // protected is true if clients need a login or a certificate. serving is true once the member has caught up; until then,
-// the member may be replaying an earlier time.
-func (k *Keyring) Review(protected, serving bool) {
+// the member may be replaying an earlier time. newest is the index of the member's newest configuration.
+func (k *Keyring) Review(protected, serving bool, newest raft.Index) {
 	k.set(&k.protected, protected)
+	k.serving, k.newest = serving, newest
 	for i := range k.stored.Pins {
 		p := &k.stored.Pins[i]
-		k.set(&p.Removed, k.removed(p.Member) || p.Removed && !serving)
+		removed := k.removed(p.Member) || p.Removed && !serving
+		k.swept = k.swept && removed == p.Removed
+		k.set(&p.Removed, removed)
 		k.set(&p.Dropped, p.Dropped && len(k.book) <= 1)
 	}
 	if serving {
+		k.sweep()
 		k.set(&k.stored.Closed, protected && k.CanClose())
+	}
+}
+
+// sweep drops the pins of unlisted IDs after a start or a removal, because a removed member may have vouched for them.
+// At other times they stay, because a lagging member may know its leader only by an unlisted member's endorsement.
+func (k *Keyring) sweep() {
+	if !k.swept {
+		k.swept = true
+		k.unpin(func(p Pin) bool { return k.listedURLs(p.Member) == nil && !p.Removed && !p.Dropped })
+	}
+}
+
+// noteRollback keeps an open port from closing if the holder of c has sent a Hello at a listed URL, but has shown no key.
+func (k *Keyring) noteRollback(c *Credential) {
+	if !k.stored.Closed && c.peer.Key == "" && k.atListedURL(c) {
+		k.unpin(func(p Pin) bool { return p.Member == c.peer.Member })
+	}
+}
+
+func (k *Keyring) unpin(obsolete func(Pin) bool) {
+	if slices.ContainsFunc(k.stored.Pins, obsolete) {
+		k.stored.Pins = slices.DeleteFunc(k.stored.Pins, obsolete)
+		k.version++
 	}
 }
 
@@ -176,7 +206,7 @@ func (k *Keyring) void(cluster uint64, id raft.NodeID) bool {
 func (k *Keyring) pin(p Pin) {
 	old := k.find(p.Cluster, p.Member)
 	switch {
-	case p.Member == 0 || old != nil && (*old == p || old.Removed):
+	case p.Member == 0 || p.Key == "" || old != nil && (*old == p || old.Removed):
 		return
 	case old != nil:
 		*old = p
@@ -193,13 +223,12 @@ func (k *Keyring) pin(p Pin) {
 // Introduce returns the member's encoded Introduction, which is public.
 func (k *Keyring) Introduce() string { return encode(k.stored.Introduction) }
 
-// Learn adopts the encoded Introduction of a peer that this member has dialed during its start. The peer's
+// Learn adopts the encoded Introduction of a peer that this member has dialed at a URL of its settings. The peer's
 // own key replaces a pin. The peer's other pins only fill gaps, because they may be older than this member's.
-// listed is true if the settings have the peer's URL. Any other URL may come from a caller, and counts only for a member
-// that knows no key, such as a wiped founder.
-func (k *Keyring) Learn(encoded string, listed bool) {
+// Learn has no effect after Open, because the address book then replaces the settings.
+func (k *Keyring) Learn(encoded string) {
 	var in Introduction
-	if !listed && len(k.stored.Pins) > 0 || json.Unmarshal([]byte(encoded), &in) != nil { // release 0.10 sends none
+	if k.running || json.Unmarshal([]byte(encoded), &in) != nil { // release 0.10 sends none
 		return
 	}
 	k.pin(in.Self)

@@ -1,8 +1,11 @@
 package peering
 
 import (
+	"bytes"
+	"crypto/ed25519"
 	"crypto/rand"
 	"errors"
+	"math"
 	"slices"
 	"testing"
 
@@ -25,7 +28,7 @@ func closedRing(id raft.NodeID) *Keyring {
 }
 
 func helloOf(from, to *Keyring, url string) *transport.Hello {
-	h := &transport.Hello{Cluster: 7, From: from.stored.Self.Member, To: to.stored.Self.Member, Challenge: from.Challenge()}
+	h := &transport.Hello{Cluster: 7, From: from.stored.Self.Member, To: to.stored.Self.Member, Config: from.newest, Challenge: from.Challenge()}
 	if url != "" {
 		h.Dialed = transport.DigestURLs(url)[0]
 	}
@@ -34,21 +37,50 @@ func helloOf(from, to *Keyring, url string) *transport.Hello {
 
 // meet performs the proofs of a dial of url, and returns nil if both ends admit each other.
 func meet(from, to *Keyring, url string) error {
+	_, _, err := connect(from, to, url)
+	return err
+}
+
+// connect is like meet, and returns each end's Credential as the other end sees it.
+func connect(from, to *Keyring, url string) (dialer, acceptor Credential, err error) {
 	h := helloOf(from, to, url)
-	acceptor := from.Dialed(h, url)
+	acceptor = from.Dialed(h, url)
 	offer, refusal := to.Offer(h)
 	if refusal != nil {
-		return refusal
+		return dialer, acceptor, refusal
 	}
 	reply, err := from.Reply(&acceptor, h, offer)
-	if err != nil {
-		return err
+	if err == nil {
+		dialer, err = Accept(h, offer, reply)
 	}
-	dialer, err := to.Accept(h, offer, reply)
 	if err == nil && !to.Admits(&dialer) {
-		return to.Refusal(&dialer)
+		err = to.Refusal(&dialer)
 	}
-	return err
+	return dialer, acceptor, err
+}
+
+// acquainted returns three members with closed ports, which have dialed each other.
+func acquainted() (n1, n2, n3 *Keyring) {
+	n1, n2, n3 = closedRing(1), closedRing(2), closedRing(3)
+	for _, pair := range [][2]*Keyring{{n1, n2}, {n2, n1}, {n1, n3}, {n3, n1}, {n2, n3}, {n3, n2}} {
+		_ = dial(pair[0], pair[1])
+	}
+	n1.Review(true, true, 0)
+	return n1, n2, n3
+}
+
+// endorsedBy returns a process with a new key, which signer has endorsed as the member id.
+func endorsedBy(signer *Keyring, id raft.NodeID) *Keyring {
+	k := ringOf(id, StoredKeys{})
+	e := Endorsement{By: signer.stored.Self.Member, URL: transport.DigestURLs(urlOf(id))[0]}
+	e.Signature = ed25519.Sign(signer.private, e.statement(k.stored.Self))
+	k.stored.Endorsements = []Endorsement{e}
+	return k
+}
+
+func (k *Keyring) applyRemoval(id raft.NodeID) {
+	k.removed = func(other raft.NodeID) bool { return other == id }
+	k.Review(true, true, 0)
 }
 
 func dial(from, to *Keyring) error { return meet(from, to, urlOf(to.stored.Self.Member)) }
@@ -70,8 +102,8 @@ func TestTrustBeginsAtAListedURL(t *testing.T) {
 	_, _ = dial(n3, n2), dial(n2, n3)
 	expectAdmitted(t, "a member that a pinned peer has endorsed", meet(n3, n1, urlOf(1)), true)
 	caller := ringOf(9, StoredKeys{})
-	n1.Learn(caller.Introduce(), false)
-	expectAdmitted(t, "a caller that has introduced itself", dial(caller, n1), false)
+	n1.Learn(caller.Introduce())
+	expectAdmitted(t, "a key that is introduced after the start", dial(caller, n1), false)
 	thief := ringOf(3, StoredKeys{})
 	thief.stored.Endorsements = n3.stored.Endorsements
 	expectAdmitted(t, "a stranger with a member's endorsements", dial(thief, n1), false)
@@ -84,11 +116,13 @@ func TestRemovalVoidsKeyAndEndorsements(t *testing.T) {
 	}
 	stored, _ := n1.Stored()
 	n1 = ringOf(1, stored, 2)
-	n1.Review(true, true)
+	n1.Review(true, true, 0)
 	stored, _ = n1.Stored()
-	replaying, joining := ringOf(1, stored), ringOf(1, StoredKeys{})
-	replaying.Review(true, false)
-	joining.Learn(n1.Introduce(), true)
+	replaying := ringOf(1, stored)
+	replaying.Review(true, false, 0)
+	starting := NewKeyring(n1.config, StoredKeys{})
+	starting.Learn(n1.Introduce())
+	joining := ringOf(1, starting.stored)
 	for _, k := range []*Keyring{n1, replaying, joining} {
 		expectAdmitted(t, "the removed member", dial(n2, k), false)
 		expectAdmitted(t, "a key that only the removed member has endorsed", dial(n3, k), false)
@@ -119,9 +153,9 @@ func TestProofIsValidForOneConnection(t *testing.T) {
 	second, _ := n2.Offer(h)
 	acceptor := n1.Dialed(h, urlOf(2))
 	reply, _ := n1.Reply(&acceptor, h, first)
-	_, err := n2.Accept(h, second, reply)
+	_, err := Accept(h, second, reply)
 	expectAdmitted(t, "a replayed proof", err, false)
-	_, err = n2.Accept(h, first, first)
+	_, err = Accept(h, first, first)
 	expectAdmitted(t, "a reflected proof", err, false)
 
 	challenge := n2.Challenge()
@@ -136,7 +170,7 @@ func TestPortClosesOnceEveryPeerHasAKey(t *testing.T) {
 	n1 := ringOf(1, StoredKeys{})
 	expect := func(when string, protected, serving, want bool) {
 		t.Helper()
-		n1.Review(protected, serving)
+		n1.Review(protected, serving, 0)
 		if n1.Closed() != want {
 			t.Fatalf("%s: closed = %t", when, n1.Closed())
 		}
@@ -162,10 +196,144 @@ func TestClosingEndsAStrangersConnection(t *testing.T) {
 	table.Open(&Conn{Peer: transport.Hello{From: 9}, Duplex: true}, 0)
 	table.Update()
 	before := len(table.Conns())
-	n1.Review(true, true)
+	n1.Review(true, true, 0)
 	table.Update()
 	if after := len(table.Conns()); before != 1 || after != 0 {
 		t.Errorf("%d connections while the port is open, and %d afterwards", before, after)
+	}
+}
+
+func TestRemovalRevokesTheUnlistedKeysThatAMemberHasEndorsed(t *testing.T) {
+	n1, n2, n3 := acquainted()
+	alias, added := endorsedBy(n2, 777), endorsedBy(n3, 4)
+	aliasOfAlias, leader := endorsedBy(alias, 778), endorsedBy(added, 5)
+	var conns []Credential
+	for _, k := range []*Keyring{alias, aliasOfAlias, added, leader} {
+		c, _, err := connect(k, n1, urlOf(1))
+		expectAdmitted(t, "an unlisted member, at a lagging member", err, true)
+		conns = append(conns, c)
+		n1.Review(true, true, 0)
+	}
+	n1.applyRemoval(2)
+	for i, want := range []bool{false, false, true, true} {
+		if n1.Admits(&conns[i]) != want {
+			t.Errorf("connection of member %v: want admitted = %t", conns[i].peer.Member, want)
+		}
+	}
+	expectAdmitted(t, "the removed member's alias", dial(alias, n1), false)
+	expectAdmitted(t, "the alias's alias", dial(aliasOfAlias, n1), false)
+}
+
+func TestKeyAtTheListedURLOutlastsAnEndorsedKey(t *testing.T) {
+	n1, n2, n3 := acquainted()
+	_, dialed, _ := connect(n1, n3, urlOf(3))
+	impostor := endorsedBy(n2, 3)
+	c, _, err := connect(impostor, n1, urlOf(1))
+	expectAdmitted(t, "an endorsed key", err, true)
+	n1.applyRemoval(2)
+	if !n1.Admits(&dialed) || n1.Admits(&c) {
+		t.Error("the impostor keeps its connection, or the member loses its connection")
+	}
+	expectAdmitted(t, "the impostor", dial(impostor, n1), false)
+}
+
+func TestMemberOutlastsItsEndorser(t *testing.T) {
+	n1, n2, _ := acquainted()
+	undialable := endorsedBy(n2, 3)
+	expectAdmitted(t, "before the removal", dial(undialable, n1), true)
+	n1.applyRemoval(2)
+	expectAdmitted(t, "after the removal", dial(undialable, n1), true)
+}
+
+func TestEndorsementsAfterAMove(t *testing.T) {
+	n1, n2, lagging := acquainted()
+	stranger, moved := ringOf(2, StoredKeys{}), ringOf(2, StoredKeys{})
+	for _, k := range []*Keyring{n1, n2, moved} {
+		k.setMembers([]Member{k.book[0], {ID: 2, URLs: []string{"http://new"}}, k.book[2]})
+		k.Review(true, false, 10)
+	}
+	_, _ = dial(stranger, lagging), dial(lagging, stranger)
+	if len(stranger.stored.Endorsements) == 0 {
+		t.Fatal("the lagging member has granted nothing")
+	}
+	expectAdmitted(t, "a stranger at the old URL", dial(stranger, n1), false)
+	expectAdmitted(t, "the moved member", dial(n2, n1), true)
+
+	_, _ = dial(moved, n1), meet(n1, moved, "http://new")
+	expectAdmitted(t, "a new disk at the new URL, at the lagging member", dial(moved, lagging), true)
+}
+
+func TestMemberThatCatchesUpFollowsAClosedPeer(t *testing.T) {
+	for _, serving := range []bool{false, true} {
+		n3 := ringOf(3, StoredKeys{})
+		n3.Review(false, serving, 0)
+		_ = dial(n3, closedRing(1))
+		if n3.Closed() == serving {
+			t.Errorf("without authentication, serving = %t: closed = %t", serving, n3.Closed())
+		}
+	}
+}
+
+func TestPortStaysOpenBesideARolledBackMember(t *testing.T) {
+	n1 := ringOf(1, StoredKeys{})
+	table := New(Config{Keys: n1})
+	table.SetMembers(1, n1.book)
+	_, _ = dial(n1, ringOf(2, StoredKeys{})), dial(n1, ringOf(3, StoredKeys{}))
+	keyless := Conn{Peer: transport.Hello{From: 3}, Duplex: true}
+	inbound, dialed := keyless, keyless
+	table.Open(&inbound, 0)
+	table.Update()
+	if !n1.CanClose() {
+		t.Error("a caller has removed a pin")
+	}
+	dialed.Dialed, dialed.Credential = true, n1.Dialed(&transport.Hello{Cluster: 7, From: 1, To: 3}, urlOf(3))
+	table.Open(&dialed, 0)
+	table.Update()
+	if n1.Review(true, true, 0); n1.Closed() {
+		t.Error("the port has closed beside a member without a key")
+	}
+}
+
+func TestClosingEndsAForwardedConnection(t *testing.T) {
+	n1, n2 := ringOf(1, StoredKeys{}), ringOf(2, StoredKeys{})
+	_, _ = dial(n1, n2), dial(n2, n1)
+	dialer, acceptor, err := connect(n1, n2, "http://old")
+	expectAdmitted(t, "while the ports are open", err, true)
+
+	h := helloOf(n1, n2, "http://old")
+	offer, _ := n2.Offer(h)
+	offer.Foreign = false
+	_, err = n1.Reply(&Credential{}, h, offer)
+	expectAdmitted(t, "an offer whose flag was cleared", err, false)
+
+	n1.stored.Closed, n2.stored.Closed = true, true
+	if n1.Admits(&acceptor) || n2.Admits(&dialer) {
+		t.Error("an end trusts the connection after the closing")
+	}
+}
+
+func TestRemovalOverridesAnAdmittedKey(t *testing.T) {
+	n1, n2, _ := acquainted()
+	n1.config.Admit = []string{n2.stored.Self.Key}
+	alias := ringOf(777, StoredKeys{Seed: n2.stored.Seed})
+	expectAdmitted(t, "before the removal", dial(alias, n1), true)
+	n1.applyRemoval(2)
+	expectAdmitted(t, "after the removal", dial(alias, n1), false)
+}
+
+func TestOneEndorsementPerSignerIsChecked(t *testing.T) {
+	n1, n2, _ := acquainted()
+	k := endorsedBy(n2, 4)
+	k.stored.Endorsements = slices.Insert(k.stored.Endorsements, 0, Endorsement{By: 2})
+	expectAdmitted(t, "a signer's second endorsement", dial(k, n1), false)
+}
+
+func TestLargestProofFitsAFrame(t *testing.T) {
+	e := Endorsement{math.MaxUint64, math.MaxUint64, math.MaxUint64, make([]byte, ed25519.SignatureSize)}
+	p := closedRing(1).prove(meeting{}, asDialer)
+	p.Grant, p.Endorsements = &e, slices.Repeat([]Endorsement{e}, endorsementsMax)
+	if _, err := transport.NewReader(bytes.NewReader(p.Frame())).NextOf(transport.KindProof); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -179,11 +347,11 @@ func FuzzProofs(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		reply, _ := DecodeProof([]byte(text))
-		if c, err := n2.Accept(h, offer, reply); err == nil && n2.Admits(&c) || n2.Check(h.Challenge, text) == nil {
+		if c, err := Accept(h, offer, reply); err == nil && n2.Admits(&c) || n2.Check(h.Challenge, text) == nil {
 			t.Error("admitted")
 		}
 		_, _ = n2.Authorize(text, urlOf(1))
 		_, _ = DecodeStanding([]byte(text))
-		closedRing(3).Learn(text, true)
+		NewKeyring(n2.config, StoredKeys{}).Learn(text)
 	})
 }

@@ -18,8 +18,10 @@ var ErrProof = errors.New("the peer's proof of its key is invalid, or was made f
 
 // Endorsement is a member's statement that it has met a key at the listed URL of the key's member.
 type Endorsement struct {
-	By        raft.NodeID `json:"by"`
-	Signature []byte      `json:"signature"`
+	By        raft.NodeID         `json:"by"`
+	URL       transport.URLDigest `json:"url"`
+	Config    raft.Index          `json:"config"` // the index of the signer's newest configuration
+	Signature []byte              `json:"signature"`
 }
 
 // Card is the part of a Proof that can change while a connection lasts. A Standing repeats it.
@@ -33,8 +35,10 @@ type Proof struct {
 	Key       string              `json:"key"`
 	Challenge transport.Challenge `json:"challenge,omitzero"` // sent by the acceptor
 	Signature []byte              `json:"signature"`          // of the meeting
-	// Grant is the signature of an Endorsement for the acceptor. Only a dialer at a listed URL sends it.
-	Grant []byte `json:"grant,omitempty"`
+	// Foreign is true if the acceptor was dialed at a URL that is not its own, so a stranger may have forwarded the connection.
+	Foreign bool `json:"foreign,omitempty"`
+	// Grant endorses the acceptor. Only a dialer at a listed URL sends it.
+	Grant *Endorsement `json:"grant,omitempty"`
 	Card
 }
 
@@ -55,7 +59,8 @@ func DecodeProof(b []byte) (p Proof, err error) {
 type Credential struct {
 	peer    Pin // the Key is empty until the peer has proved it
 	card    Card
-	grant   []byte
+	grant   *Endorsement
+	url     string // the listed URL that this member has dialed, or ""
 	trusted bool
 }
 
@@ -70,9 +75,17 @@ type meeting struct {
 // The roles of a signer.
 const (
 	asAcceptor  = "acceptor"
+	asForeign   = "foreign" // an acceptor whose Proof is Foreign
 	asDialer    = "dialer"
 	asRequester = "requester"
 )
+
+func acceptorRole(foreign bool) string {
+	if foreign {
+		return asForeign
+	}
+	return asAcceptor
+}
 
 func meetingOf(h *transport.Hello, acceptors transport.Challenge) meeting {
 	return meeting{h.Cluster, h.From, h.To, h.Dialed, [2]transport.Challenge{h.Challenge, acceptors}}
@@ -82,9 +95,9 @@ func (m meeting) statement(role string) []byte {
 	return fmt.Appendf(nil, "holdfast %s %d %d %d %d %x", role, m.Cluster, m.Dialer, m.Acceptor, m.URL, m.Challenges)
 }
 
-// statement returns the text that an Endorsement signs.
-func (p Pin) statement() []byte {
-	return fmt.Appendf(nil, "holdfast endorsement %d %d %s", p.Cluster, p.Member, p.Key)
+// statement returns the text that an Endorsement of p signs.
+func (e Endorsement) statement(p Pin) []byte {
+	return fmt.Appendf(nil, "holdfast endorsement %d %d %s %d %d", p.Cluster, p.Member, p.Key, e.URL, e.Config)
 }
 
 func verify(key string, statement, signature []byte) bool {
@@ -104,52 +117,67 @@ func (k *Keyring) prove(m meeting, role string) Proof {
 	return Proof{Key: k.stored.Self.Key, Signature: ed25519.Sign(k.private, m.statement(role)), Card: k.card()}
 }
 
-// forwarded reports whether a closed port must refuse a caller that has dialed another process's URL. A member that
+// forwarded reports whether a caller has dialed another process's URL. A member that
 // has never seen itself listed can't tell, because its advertised URLs may be spelled differently.
 func (k *Keyring) forwarded(dialed transport.URLDigest) bool {
 	own := slices.Concat(k.stored.URLs, transport.DigestURLs(k.config.Advertised...))
-	return k.stored.Closed && len(k.stored.URLs) > 0 && !slices.Contains(own, dialed)
+	return len(k.stored.URLs) > 0 && !slices.Contains(own, dialed)
 }
 
 // Offer returns the acceptor's Proof for a Hello that has a challenge, or the reason to refuse that Hello.
 func (k *Keyring) Offer(theirs *transport.Hello) (Proof, *transport.Refusal) {
-	if theirs.Dialed != 0 && k.forwarded(theirs.Dialed) {
+	foreign := theirs.Dialed != 0 && k.forwarded(theirs.Dialed)
+	if foreign && k.stored.Closed {
 		return Proof{}, &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: fmt.Sprintf(
 			"member %v was dialed at a URL that it neither lists nor advertises; if that URL is correct, add it to the member's --initial-advertise-peer-urls", theirs.To)}
 	}
 	challenge := k.Challenge()
-	offer := k.prove(meetingOf(theirs, challenge), asAcceptor)
-	offer.Challenge = challenge
+	offer := k.prove(meetingOf(theirs, challenge), acceptorRole(foreign))
+	offer.Challenge, offer.Foreign = challenge, foreign
 	return offer, nil
 }
 
 // Dialed returns the Credential of the process that responds to the Hello ours, before any Proof. url is "" unless this
 // member has dialed directly. A process at a listed URL is trusted even without a key.
 func (k *Keyring) Dialed(ours *transport.Hello, url string) Credential {
-	listed := url != "" && slices.Contains(k.listedURLs(ours.To), url) && !k.void(ours.Cluster, ours.To)
-	return Credential{peer: Pin{Cluster: ours.Cluster, Member: ours.To}, trusted: listed}
+	c := Credential{peer: Pin{Cluster: ours.Cluster, Member: ours.To}, url: url}
+	if !k.atListedURL(&c) {
+		c.url = ""
+	}
+	return c
+}
+
+// atListedURL reports whether this member has dialed the holder of c at a URL that is still listed.
+func (k *Keyring) atListedURL(c *Credential) bool {
+	return c.url != "" && slices.Contains(k.listedURLs(c.peer.Member), c.url) && !k.void(c.peer.Cluster, c.peer.Member)
 }
 
 // Reply verifies the acceptor's Proof, completes c, which is the result of Dialed, and returns the dialer's Proof.
 func (k *Keyring) Reply(c *Credential, ours *transport.Hello, offer Proof) (Proof, error) {
 	m := meetingOf(ours, offer.Challenge)
-	if !verify(offer.Key, m.statement(asAcceptor), offer.Signature) {
+	if !verify(offer.Key, m.statement(acceptorRole(offer.Foreign)), offer.Signature) {
 		return Proof{}, ErrProof
 	}
-	c.peer.Key, c.card = offer.Key, offer.Card
-	reply := k.prove(m, asDialer)
-	if c.trusted {
-		k.pin(c.peer)
-		reply.Grant = ed25519.Sign(k.private, c.peer.statement())
+	listed := k.atListedURL(c)
+	if listed || !offer.Foreign {
+		c.peer.Key, c.card = offer.Key, offer.Card
 	}
 	if !k.Admits(c) {
 		return Proof{}, k.Refusal(c)
 	}
+	reply := k.prove(m, asDialer)
+	if listed {
+		reply.Grant = &Endorsement{By: ours.From, URL: ours.Dialed, Config: ours.Config}
+		reply.Grant.Signature = ed25519.Sign(k.private, reply.Grant.statement(c.peer))
+	}
 	return reply, nil
 }
 
-// Accept verifies the dialer's Proof, and returns the dialer's Credential.
-func (k *Keyring) Accept(theirs *transport.Hello, offer, reply Proof) (Credential, error) {
+// Accept verifies the dialer's Proof, and returns the dialer's Credential. A connection that may have been forwarded proves nothing.
+func Accept(theirs *transport.Hello, offer, reply Proof) (Credential, error) {
+	if offer.Foreign {
+		return Credential{}, nil
+	}
 	return credentialOf(meetingOf(theirs, offer.Challenge), asDialer, reply)
 }
 
@@ -166,36 +194,67 @@ func (k *Keyring) Admits(c *Credential) bool {
 	if k == nil {
 		return true
 	}
-	if !c.trusted && k.recognizes(c) {
-		c.trusted = true
-		k.pin(c.peer)
-	}
+	k.judge(c)
 	if c.trusted && c.grant != nil {
 		k.keep(c)
 	}
-	if c.trusted && c.card.Closed && k.protected && !k.config.Off {
+	if c.trusted && c.card.Closed && (k.protected || !k.serving) && !k.config.Off {
 		k.set(&k.stored.Closed, true)
 	}
 	return c.trusted || !k.stored.Closed
 }
 
+// judge decides whether the holder of c is trusted. A connection loses that trust when the reason for it ends.
+func (k *Keyring) judge(c *Credential) {
+	switch {
+	case k.void(c.peer.Cluster, c.peer.Member):
+		// A removed member keeps its connection until the driver dismisses it, and so hears of the removal.
+	case k.atListedURL(c):
+		c.trusted = true
+		k.pin(c.peer)
+	case !k.recognizes(c):
+		c.trusted = false
+	case !c.trusted || k.find(c.peer.Cluster, c.peer.Member) == nil:
+		c.trusted = true
+		k.pin(c.peer)
+	}
+}
+
 // recognizes reports whether the key of c is pinned, named by the operator, or endorsed by a trusted key.
 func (k *Keyring) recognizes(c *Credential) bool {
 	peer := c.peer
-	if peer.Key == "" || k.void(peer.Cluster, peer.Member) {
+	if peer.Key == "" {
 		return false
 	}
-	if slices.Contains(k.stored.Pins, peer) || slices.Contains(k.config.Admit, peer.Key) {
+	revoked := slices.ContainsFunc(k.stored.Pins, func(p Pin) bool { return p.Key == peer.Key && k.void(p.Cluster, p.Member) })
+	if slices.Contains(k.stored.Pins, peer) || slices.Contains(k.config.Admit, peer.Key) && !revoked {
 		return true
 	}
 	shown := c.card.Endorsements[:min(len(c.card.Endorsements), endorsementsMax)]
-	return slices.ContainsFunc(shown, func(e Endorsement) bool {
-		signer := k.find(peer.Cluster, e.By)
-		if e.By == k.stored.Self.Member {
-			signer = &k.stored.Self
+	for i, e := range shown {
+		// A member keeps one endorsement per signer. A stranger's repetitions must not cost a signature check each.
+		repeated := slices.ContainsFunc(shown[:i], func(earlier Endorsement) bool { return earlier.By == e.By })
+		if !repeated && !k.outdated(e, peer.Member) && k.signed(e, peer) {
+			return true
 		}
-		return signer != nil && !k.void(peer.Cluster, e.By) && verify(signer.Key, peer.statement(), e.Signature)
-	})
+	}
+	return false
+}
+
+// outdated reports whether an endorsement of a member was granted at a URL that the member has left. If the signer had
+// a newer configuration, this member is the one that has missed a move.
+func (k *Keyring) outdated(e Endorsement, id raft.NodeID) bool {
+	listed := transport.DigestURLs(k.listedURLs(id)...)
+	return len(listed) > 0 && !slices.Contains(listed, e.URL) && e.Config <= k.newest
+}
+
+// signed reports whether a trusted key has signed an endorsement of p.
+func (k *Keyring) signed(e Endorsement, p Pin) bool {
+	signer := k.find(p.Cluster, e.By)
+	if e.By == k.stored.Self.Member {
+		signer = &k.stored.Self
+	}
+	return signer != nil && !k.void(p.Cluster, e.By) && verify(signer.Key, e.statement(p), e.Signature)
 }
 
 // Witnesses reports whether the Hello of a peer that Admits has rejected may still take effect. A forced start drops
@@ -209,10 +268,10 @@ func (k *Keyring) Witnesses(c *Credential) bool {
 // keep stores the grant of c, in place of the signer's earlier endorsement. A waiting member responds under any ID, so
 // the grant may be for another member.
 func (k *Keyring) keep(c *Credential) {
-	granted, list := Endorsement{c.peer.Member, c.grant}, k.stored.Endorsements
-	c.grant = nil
+	granted, list := *c.grant, k.stored.Endorsements
+	granted.By, c.grant = c.peer.Member, nil
 	known := slices.ContainsFunc(list, func(e Endorsement) bool { return bytes.Equal(e.Signature, granted.Signature) })
-	if known || !verify(c.peer.Key, k.stored.Self.statement(), granted.Signature) {
+	if known || !verify(c.peer.Key, granted.statement(k.stored.Self), granted.Signature) {
 		return
 	}
 	list = append(slices.DeleteFunc(list, func(e Endorsement) bool { return e.By == granted.By }), granted)

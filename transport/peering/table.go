@@ -226,7 +226,7 @@ func (t *Table) unlisted() (n int) {
 func (t *Table) Open(c *Conn, newest raft.Index) {
 	p := t.find(c.Peer.From)
 	switch {
-	case p == nil && c.Dialed, !t.config.Keys.Admits(&c.Credential): // the peer was removed, or the port has closed, during the handshake
+	case p == nil && c.Dialed: // the peer was removed during the handshake
 		c.closed = true
 		t.emit(Effect{Kind: Close, Peer: c.Peer.From, Conn: c})
 		return
@@ -293,9 +293,10 @@ func (t *Table) makeRoom(p *peer, c *Conn) {
 	}
 }
 
-// closeStrangers closes the connections that the port has admitted only while it was open.
+// closeStrangers closes the connections that the port no longer admits.
 func (t *Table) closeStrangers() {
 	for _, c := range t.Conns() {
+		t.config.Keys.noteRollback(&c.Credential)
 		if !t.config.Keys.Admits(&c.Credential) {
 			t.close(t.find(c.Peer.From), c)
 		}

@@ -101,7 +101,11 @@ func (t *Transport) checkResponse(f transport.Frame, ours transport.Hello) (tran
 	if peer.From != ours.To {
 		return peer, fmt.Errorf("tcp: dialed member %v, but member %v responded", ours.To, peer.From)
 	}
-	if refusal := t.checkHello(ours, peer); refusal != nil {
+	refusal := transport.CheckHello(ours, peer)
+	if refusal == nil {
+		refusal = t.vet(peer)
+	}
+	if refusal != nil {
 		return peer, fmt.Errorf("tcp: member %v is not accepted: %s", ours.To, refusal.Reason)
 	}
 	return peer, nil
@@ -149,13 +153,8 @@ func (t *Transport) authenticate(s *stream, ours transport.Hello, info *peering.
 	return refusal
 }
 
-// checkHello validates a peer's handshake message with transport.CheckHello and the caller's check,
-// Config.Vet. It returns the reason to refuse the peer, or nil. Both the dialer and the acceptor call
-// it.
-func (t *Transport) checkHello(ours, peer transport.Hello) *transport.Refusal {
-	if refusal := transport.CheckHello(ours, peer); refusal != nil {
-		return refusal
-	}
+// vet returns the reason why Config.Vet refuses a peer, or nil.
+func (t *Transport) vet(peer transport.Hello) *transport.Refusal {
 	if t.config.Vet != nil {
 		return t.config.Vet(peer)
 	}
@@ -174,7 +173,7 @@ func (t *Transport) acceptorHandshake(s *stream) (info peering.Conn, err error) 
 	err = t.authenticate(s, ours, &info)
 	refusal := refusalOf(err)
 	if err == nil {
-		refusal = t.checkHello(ours, *peer)
+		refusal = t.vet(*peer)
 	} else if refusal == nil {
 		return info, err
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/peering"
@@ -13,10 +14,18 @@ import (
 type Keys struct {
 	mu   sync.Mutex // taken after Transport.mu
 	ring *peering.Keyring
+
+	// These copies can be read while a handshake holds mu.
+	closed  atomic.Bool
+	version atomic.Uint64
 }
 
 // NewKeys takes ownership of the keyring.
-func NewKeys(ring *peering.Keyring) *Keys { return &Keys{ring: ring} }
+func NewKeys(ring *peering.Keyring) *Keys {
+	k := &Keys{ring: ring}
+	k.publish()
+	return k
+}
 
 // Use calls f with exclusive access to the keyring. f must not call the Transport.
 func (k *Keys) Use(f func(*peering.Keyring)) {
@@ -27,13 +36,19 @@ func (k *Keys) Use(f func(*peering.Keyring)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	f(k.ring)
+	k.publish()
+}
+
+func (k *Keys) publish() {
+	k.closed.Store(k.ring.Closed())
+	k.version.Store(k.ring.Version())
 }
 
 // Closed reports whether the port admits only trusted processes.
-func (k *Keys) Closed() (closed bool) {
-	k.Use(func(ring *peering.Keyring) { closed = ring.Closed() })
-	return closed
-}
+func (k *Keys) Closed() bool { return k != nil && k.closed.Load() }
+
+// Version returns the keyring's version.
+func (k *Keys) Version() uint64 { return k.version.Load() }
 
 // Refusal returns the reason to refuse the holder of c, or nil.
 func (k *Keys) Refusal(c *peering.Credential) (why *transport.Refusal) {
@@ -65,10 +80,10 @@ func (k *Keys) Challenge(conn io.ReadWriter, theirs *transport.Hello) (c peering
 		return c, err
 	}
 	reply, err := peering.DecodeProof(f.Payload)
-	if err == nil {
-		k.Use(func(ring *peering.Keyring) { c, err = ring.Accept(theirs, offer, reply) })
+	if err != nil {
+		return c, err
 	}
-	return c, err
+	return peering.Accept(theirs, offer, reply)
 }
 
 // reply performs the dialer's half of the proofs. f holds the acceptor's Proof.

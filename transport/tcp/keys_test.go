@@ -18,7 +18,7 @@ func withKeys(c *Config, h *transport.Hello) {
 
 // closePort closes the port of a member that lists no peer yet.
 func (m *member) closePort() {
-	m.config.Keys.Use(func(ring *peering.Keyring) { ring.Review(true, true) })
+	m.config.Keys.Use(func(ring *peering.Keyring) { ring.Review(true, true, 0) })
 }
 
 func TestClosingVoidsAStrangersSnapshot(t *testing.T) {

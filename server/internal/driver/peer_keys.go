@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/peerkeys"
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/peering"
@@ -16,17 +17,20 @@ const keyFileName = "peer-keys.json"
 func (m *Member) Keys() *peerkeys.File { return &m.keys }
 
 // reviewKeys closes or opens the peer port to new connections. The next tickKeys treats the open connections likewise.
-func (m *Member) reviewKeys() (version uint64) {
+func (m *Member) reviewKeys() {
+	var newest raft.Index
+	if st := m.published.raft.Load(); st != nil { // nil while Open replays the log
+		newest = st.Config.At.Index
+	}
 	m.keys.Use(func(ring *peering.Keyring) {
-		ring.Review(m.auth.certificates || m.Auth().Enabled(), m.monitor.serving.Load())
-		version = ring.Version()
+		ring.Review(m.auth.certificates || m.Auth().Enabled(), m.monitor.serving.Load(), newest)
 	})
-	return version
 }
 
 // tickKeys applies the changes of the keys. The caller must be running the core actor.
 func (m *Member) tickKeys() {
-	if version := m.reviewKeys(); version != m.monitor.keysVersion {
+	m.reviewKeys()
+	if version := m.keys.Version(); version != m.monitor.keysVersion {
 		m.monitor.keysVersion = version
 		m.driver.network.ReviewKeys()
 	}

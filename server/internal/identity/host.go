@@ -35,7 +35,6 @@ const lookupTimeout = 2 * time.Second
 // Host returns the environment in which recovery.Start runs on this machine.
 func (f Finder) Host() recovery.Host {
 	callers, client := &peerhttp.Callers{Keys: f.Peers.Keys}, *f.Peers
-	client.Starting = client.Keys != nil
 	client.Indirect, client.Failed, f.Peers = callers.Dial, callers.Failed, &client
 	return host{Logger: f.Log, f: f, ctx: f.Settings.StartContext(), began: time.Now(), callers: callers}
 }

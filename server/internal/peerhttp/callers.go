@@ -32,9 +32,9 @@ const (
 
 // Callers tracks the running peers that dial a member while the member waits for repair or readmission. Their Hello
 // messages contain their current URLs. If the member cannot dial such a peer, it sends its request over the peer's next
-// incoming connection. The zero value is ready for use.
+// incoming connection.
 type Callers struct {
-	// Keys, if not nil, proves this member's key to its callers, and keeps strangers from counting as callers.
+	// Keys proves this member's key to its callers, and keeps strangers from counting as callers.
 	Keys *peerkeys.File
 
 	mu      sync.Mutex
@@ -117,9 +117,6 @@ func peekHello(conn net.Conn) (*transport.Hello, net.Conn) {
 
 // admits exchanges the proofs that follow a Hello, and reports whether the port admits the caller.
 func (c *Callers) admits(conn net.Conn, hello *transport.Hello) bool {
-	if c.Keys == nil {
-		return true
-	}
 	_ = conn.SetDeadline(time.Now().Add(helloWithin))
 	defer conn.SetDeadline(time.Time{})
 	credential, err := c.Keys.Challenge(conn, hello)
@@ -179,6 +176,9 @@ func (c *Callers) awaited(peerURL string) *caller {
 	return nil
 }
 
+// callerConn is a connection that a caller has opened. Any process can advertise any URL.
+type callerConn struct{ net.Conn }
+
 // Dial implements Client.Indirect.
 func (c *Callers) Dial(ctx context.Context, peerURL *url.URL) (net.Conn, error) {
 	found := c.awaited(peerURL.String())
@@ -189,7 +189,7 @@ func (c *Callers) Dial(ctx context.Context, peerURL *url.URL) (net.Conn, error) 
 	defer cancel()
 	select {
 	case conn := <-found.conns:
-		return conn, nil
+		return callerConn{conn}, nil
 	case <-ctx.Done():
 		return nil, errors.New("the peer can't be dialed, and has not dialed this member")
 	}

@@ -34,10 +34,8 @@ type Client struct {
 	Failed func(peerURL string)
 	// Polls, if not nil, keeps the connections of Capacity open between requests.
 	Polls *Pool
-	// Keys, if not nil, proves this member's key to a peer whose port is closed.
+	// Keys proves this member's key to a peer whose port is closed.
 	Keys *peerkeys.File
-	// Starting makes Keys adopt the keys in each member list.
-	Starting bool
 }
 
 // Connect returns an error unless the peer responds on a new connection. A handshake is not enough, because TLS 1.3 rejects

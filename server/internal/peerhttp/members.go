@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strconv"
 	"strings"
@@ -91,14 +92,15 @@ func (c *Client) KnownMembers(ctx context.Context, peerURL string) (r recovery.R
 }
 
 func (c *Client) list(ctx context.Context, peerURL, query string) (r recovery.Roster, err error) {
+	var called bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) { _, called = got.Conn.(callerConn) }})
 	resp, err := c.send(ctx, http.MethodGet, peerURL, membersPath+query, nil)
 	if err != nil {
 		return r, err
 	}
 	defer resp.Body.Close()
-	// A survey, which has no query, may only be checking a caller's claim.
-	if listed := slices.Contains(c.Settings.OtherPeerURLs, peerURL); c.Starting && (listed || query != "") {
-		c.Keys.Use(func(ring *peering.Keyring) { ring.Learn(resp.Header.Get(keysHeader), listed) })
+	if !called && slices.Contains(c.Settings.OtherPeerURLs, peerURL) {
+		c.Keys.Use(func(ring *peering.Keyring) { ring.Learn(resp.Header.Get(keysHeader)) })
 	}
 	switch resp.StatusCode {
 	case http.StatusOK:

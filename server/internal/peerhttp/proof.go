@@ -64,7 +64,7 @@ func proven(keys *tcp.Keys, w http.ResponseWriter, r *http.Request) bool {
 func (c *Client) doProven(client *http.Client, r *http.Request, peerURL string) (*http.Response, error) {
 	defer client.CloseIdleConnections() // also closes the last response's connection, once that is idle
 	response, err := client.Do(r)
-	if err != nil || response.StatusCode != http.StatusUnauthorized || c.Keys == nil {
+	if err != nil || response.StatusCode != http.StatusUnauthorized {
 		return response, err
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, reasonMax) // a complete read frees the connection for the next request

@@ -43,15 +43,14 @@ func (f *File) Load(fs disk.FS, name string, set *settings.Settings, log *slog.L
 
 // Save stores the keyring if it has changed. It logs the first of consecutive failures.
 func (f *File) Save() {
+	version := f.Version()
+	if version == f.saved {
+		return
+	}
 	var stored peering.StoredKeys
-	var version uint64
 	var needed bool
-	f.Use(func(ring *peering.Keyring) {
-		if version = ring.Version(); version != f.saved {
-			stored, needed = ring.Stored()
-		}
-	})
-	if version == f.saved || !needed && !f.exists {
+	f.Use(func(ring *peering.Keyring) { stored, needed = ring.Stored() })
+	if !needed && !f.exists {
 		return
 	}
 	err := recovery.SaveNote(f.fs, f.name, stored)

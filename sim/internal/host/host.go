@@ -49,6 +49,8 @@ type Host struct {
 	// Keys, if not nil, guards the repair reads. SaveKeys is then called before the process waits for its peers.
 	Keys     *peering.Keyring
 	SaveKeys func()
+	// CanDial reports whether a request to url needs no caller's connection. It must be set if Keys is.
+	CanDial func(url string) bool
 	// Condition is the last reason that recovery.Start gave for waiting.
 	Condition reason.Condition
 

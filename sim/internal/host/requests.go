@@ -54,12 +54,11 @@ func call[T any](t *task, url string, handle handler[T]) (T, error) {
 	return response, failure
 }
 
-// introduced makes a starting member learn the keys of the peer that serves its request for a roster.
-func (t *task) introduced(url string, survey bool, serve handler[recovery.Roster]) handler[recovery.Roster] {
+// introduced makes a starting member learn the keys of the peer that it has dialed for a roster.
+func (t *task) introduced(url string, serve handler[recovery.Roster]) handler[recovery.Roster] {
 	return func(peer *task) (recovery.Roster, error) {
-		listed := slices.Contains(t.host.others, url)
-		if t.host.Keys != nil && t.host.running == nil && (listed || !survey) {
-			t.host.Keys.Learn(peer.host.Keys.Introduce(), listed)
+		if t.host.Keys != nil && slices.Contains(t.host.others, url) && t.host.CanDial(url) {
+			t.host.Keys.Learn(peer.host.Keys.Introduce())
 		}
 		return serve(peer)
 	}
@@ -91,7 +90,7 @@ func (t *task) Survey(urls []string) []recovery.Response {
 	t.await(recovery.SurveyTimeout, func(wake func()) {
 		for i, url := range urls {
 			responses[i].Err = ErrNoRoute
-			send(t.host, url, t.introduced(url, true, (*task).serveSurvey), func(r recovery.Roster, err error) {
+			send(t.host, url, t.introduced(url, (*task).serveSurvey), func(r recovery.Roster, err error) {
 				responses[i] = recovery.Response{Roster: r, Err: err}
 				if left--; left == 0 {
 					wake()
@@ -103,7 +102,7 @@ func (t *task) Survey(urls []string) []recovery.Response {
 }
 
 func (t *task) Members(url string) (recovery.Roster, error) {
-	return call(t, url, t.introduced(url, false, (*task).serveMembers))
+	return call(t, url, t.introduced(url, (*task).serveMembers))
 }
 
 func (t *task) Readmit(url string, r recovery.Readmission) error {

@@ -38,7 +38,7 @@ func (p *Proofs) exchange(dialer, acceptor *peering.Keyring, hello *transport.He
 	}
 	reply, err := dialer.Reply(&p.Acceptor, hello, offer)
 	if err == nil {
-		p.Dialer, err = acceptor.Accept(hello, offer, reply)
+		p.Dialer, err = peering.Accept(hello, offer, reply)
 	}
 	return nil, err != nil
 }
