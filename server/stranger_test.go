@@ -281,11 +281,11 @@ func TestMemberThatCannotBeDialedLogsAStepThatWorks(t *testing.T) {
 	root, added := c.enableAuth(t), c.prepareMember()
 	blocked.Store(c.configs[added].ListenPeerURLs)
 	var log syncBuffer
-	c.configs[added].Logger = NewLogger(&log, slog.LevelWarn)
+	c.configs[added].Logger = NewLogger(&log, slog.LevelInfo)
 	succeeds(t)(root.MemberAdd(within(t, poll.Limit), []string{c.configs[added].ListenPeerURLs}))
 	c.start(added)
-	awaitLog(t, &log, "--peer-admit=")
-	c.configs[0].PeerAdmit = regexp.MustCompile(`--peer-admit=(\w+)`).FindStringSubmatch(log.String())[1]
+	awaitLog(t, &log, "--peer-admit")
+	c.configs[0].PeerAdmit = regexp.MustCompile(`"peer key","public-key":"(\w+)"`).FindStringSubmatch(log.String())[1]
 	c.restart(t)
 	c.ready(added)
 	c.awaitClosed(t, 0, added)

@@ -82,7 +82,7 @@
 // A member closes its port once it serves protected clients and has pinned a key of every listed peer. It also follows a
 // trusted peer that has closed its own port, unless the member serves unprotected clients. Release 0.10 has no key, and so keeps the
 // ports open; an open member drops the pin of a peer that shows no key at its listed URL. The decision is stored, and a new
-// member doesn't undo it. Only the end of the protection, or KeyConfig.Off, opens the port again.
+// member doesn't undo it. Only the end of the protection, a restore of several voters, or KeyConfig.Off opens the port again.
 //
 // A dial of a listed URL needs no key at the other end, and its key replaces the pin for as long as the connection lasts. A
 // lost key therefore heals at the next dial.

@@ -67,13 +67,17 @@ type Keyring struct {
 	protected, serving bool       // as of the last Review
 	newest             raft.Index // likewise
 	swept              bool       // no member has been removed since the last sweep
+	closedIn           []uint64   // the clusters whose closing this member has followed; 0 stands for an unknown cluster
 	version            uint64
 }
 
 // NewKeyring returns a Keyring that continues from the last result of Stored. Without a valid seed, it generates a key.
 func NewKeyring(config KeyConfig, stored StoredKeys) *Keyring {
 	k := &Keyring{config: config, stored: stored, removed: func(raft.NodeID) bool { return false }}
-	k.stored.Closed = stored.Closed && !config.Off
+	k.stored.Closed = false
+	if stored.Closed {
+		k.follow(stored.Self.Cluster)
+	}
 	k.useSeed(stored.Seed)
 	return k
 }
@@ -89,8 +93,10 @@ func (k *Keyring) useSeed(seed []byte) {
 
 // Open sets the IDs under which the member has started. removed reports whether the member has applied a peer's removal.
 // A disk whose IDs have changed gets a new key, because the former member, or a copy of its disk, has the old key.
+// A restored cluster has a new ID, and its members know no key, so their ports open as at a founding. A sole voter,
+// as after `recover`, needs no peer and stays closed. config is the member's newest configuration.
 // forced is true if this start has made the member the only member of its cluster.
-func (k *Keyring) Open(cluster uint64, member raft.NodeID, forced bool, removed func(raft.NodeID) bool) {
+func (k *Keyring) Open(cluster uint64, member raft.NodeID, config raft.Configuration, forced bool, removed func(raft.NodeID) bool) {
 	self := &k.stored.Self
 	if self.Member != 0 && (self.Cluster != cluster || self.Member != member) {
 		k.useSeed(nil)
@@ -98,6 +104,9 @@ func (k *Keyring) Open(cluster uint64, member raft.NodeID, forced bool, removed 
 	}
 	self.Cluster, self.Member, k.removed, k.running = cluster, member, removed, true
 	k.stored.Pins = slices.DeleteFunc(k.stored.Pins, func(p Pin) bool { return p.Cluster != cluster })
+	soleVoter := slices.ContainsFunc(config.Members, func(m raft.Member) bool { return m.ID == member }) &&
+		config.Quorum(func(id raft.NodeID) bool { return id == member })
+	k.stored.Closed = k.stored.Closed && (soleVoter || slices.Contains(k.closedIn, cluster) || slices.Contains(k.closedIn, 0))
 	for i := range k.stored.Pins {
 		p := &k.stored.Pins[i]
 		p.Dropped = p.Dropped || forced && !p.Removed
@@ -237,8 +246,21 @@ func (k *Keyring) Learn(encoded string) {
 			k.pin(p)
 		}
 	}
-	k.set(&k.stored.Closed, k.stored.Closed || in.Closed && !k.config.Off)
+	if in.Closed {
+		k.follow(in.Self.Cluster)
+	}
 }
+
+// follow closes the port because a port of the given cluster is closed.
+func (k *Keyring) follow(cluster uint64) {
+	k.set(&k.stored.Closed, !k.config.Off)
+	if !slices.Contains(k.closedIn, cluster) {
+		k.closedIn = append(k.closedIn, cluster)
+	}
+}
+
+// Key returns the member's public key.
+func (k *Keyring) Key() string { return k.stored.Self.Key }
 
 // Version changes with the Keyring's state. After a change, the driver stores the result of Stored, and calls Table.Update.
 func (k *Keyring) Version() uint64 { return k.version }

@@ -18,7 +18,7 @@ func urlOf(id raft.NodeID) string { return "http://n" + id.String() }
 // ringOf returns the keyring of a running member of the cluster of members 1 to 3.
 func ringOf(id raft.NodeID, stored StoredKeys, removed ...raft.NodeID) *Keyring {
 	k := NewKeyring(KeyConfig{Random: func(b []byte) { rand.Read(b) }}, stored)
-	k.Open(7, id, false, func(id raft.NodeID) bool { return slices.Contains(removed, id) })
+	k.Open(7, id, raft.Configuration{}, false, func(id raft.NodeID) bool { return slices.Contains(removed, id) })
 	k.setMembers([]Member{{ID: 1, URLs: []string{urlOf(1)}}, {ID: 2, URLs: []string{urlOf(2)}}, {ID: 3, URLs: []string{urlOf(3)}}})
 	return k
 }
@@ -334,6 +334,27 @@ func TestLargestProofFitsAFrame(t *testing.T) {
 	p.Grant, p.Endorsements = &e, slices.Repeat([]Endorsement{e}, endorsementsMax)
 	if _, err := transport.NewReader(bytes.NewReader(p.Frame())).NextOf(transport.KindProof); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestRestoredClusterStartsOpen(t *testing.T) {
+	n1, n2, _ := acquainted()
+	restart := func(stored StoredKeys, cluster uint64, peers ...*Keyring) *Keyring {
+		stored.Pins = slices.Clone(stored.Pins)
+		k := NewKeyring(n1.config, stored)
+		for _, peer := range peers {
+			k.Learn(peer.Introduce())
+		}
+		k.Open(cluster, max(1, stored.Self.Member), raft.Configuration{}, false, n1.removed)
+		return k
+	}
+	restored := restart(n1.stored, 8)
+	if restored.Closed() || restart(n2.stored, 8, restored).Closed() || restart(StoredKeys{}, 8, n2).Closed() {
+		t.Error("the closing of the old cluster holds in the restored cluster")
+	}
+	restored.Review(true, true, 0)
+	if !restart(n1.stored, 7).Closed() || !restart(n2.stored, 8, restored).Closed() {
+		t.Error("a member of a closed cluster starts open")
 	}
 }
 

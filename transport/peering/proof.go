@@ -198,8 +198,8 @@ func (k *Keyring) Admits(c *Credential) bool {
 	if c.trusted && c.grant != nil {
 		k.keep(c)
 	}
-	if c.trusted && c.card.Closed && (k.protected || !k.serving) && !k.config.Off {
-		k.set(&k.stored.Closed, true)
+	if c.trusted && c.card.Closed && (k.protected || !k.serving) {
+		k.follow(c.peer.Cluster)
 	}
 	return c.trusted || !k.stored.Closed
 }
@@ -279,12 +279,14 @@ func (k *Keyring) keep(c *Credential) {
 	k.version++
 }
 
-// Refusal returns the reason why Admits has rejected c, with the step that admits a real member.
+// Refusal returns the reason why Admits has rejected c, with the step that admits a real member. The reason omits
+// the key of c, which may be a stranger's.
 func (k *Keyring) Refusal(c *Credential) *transport.Refusal {
 	text := "the peer port admits only members that prove their key; to run release 0.10 beside later releases, start those with --peer-admit=anyone"
 	if c.peer.Key != "" {
-		text = fmt.Sprintf("member %v doesn't know the key of member %v; let a peer dial that member at its listed URL, or start the other members with --peer-admit=%s",
-			k.stored.Self.Member, c.peer.Member, c.peer.Key)
+		text = fmt.Sprintf("member %v doesn't know the key of member %v, which is expected until a peer has dialed that member at its listed URL; "+
+			"if no peer can, take the key from the line 'peer key' in that member's own log, and add it to the other members' comma-separated --peer-admit",
+			k.stored.Self.Member, c.peer.Member)
 	}
 	return &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: text}
 }

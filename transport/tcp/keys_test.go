@@ -12,7 +12,7 @@ import (
 
 func withKeys(c *Config, h *transport.Hello) {
 	ring := peering.NewKeyring(peering.KeyConfig{Random: func(b []byte) { rand.Read(b) }}, peering.StoredKeys{})
-	ring.Open(h.Cluster, h.From, false, func(raft.NodeID) bool { return false })
+	ring.Open(h.Cluster, h.From, raft.Configuration{}, false, func(raft.NodeID) bool { return false })
 	c.Keys = NewKeys(ring)
 }
 

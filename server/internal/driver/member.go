@@ -108,7 +108,8 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.publishSnapshot()
 	m.published.setState(recovered)
 	m.keys.Use(func(ring *peering.Keyring) {
-		ring.Open(started.Config.Cluster, started.Config.Member, started.Forced, m.published.removed)
+		ring.Open(started.Config.Cluster, started.Config.Member, stored.Config.Config, started.Forced, m.published.removed)
+		m.log.Info("peer key", "public-key", ring.Key())
 	})
 	m.reviewKeys()
 	if !started.HadData && m.keys.Closed() {
