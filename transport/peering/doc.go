@@ -89,6 +89,10 @@
 //
 // # Limits of the keys
 //
+// The argument assumes that no stranger has used an open port since the members' last starts. A stranger at one open
+// port can pose as a neighbor, and relay that member's connections and proofs to closed peers; such a connection outlasts
+// the closing. A waiting member also keeps asking a caller that it heard while open, and opens its port if it joins that caller's cluster.
+//
 // A stricter rule for any of these cases would lock out a real member:
 //
 //   - A process that has taken over M's URL is trusted as M until M is removed. A process at a former URL of M has the same
