@@ -70,10 +70,9 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 		}
 		got, err := export(c.session.Context, c.session.Client, path+partSuffix, f.Timeout)
 		if err == nil {
-			namesFolder := o.checkName && hasKeys(c.session, path+"/", f.Timeout)
 			saved := s.describe(c, got)
 			err = saved.publish(path)
-			saved.namesFolder = namesFolder
+			saved.namesFolder = o.checkName && hasKeys(c.session, path+"/")
 			return saved, err
 		}
 		if errors.As(err, new(*fs.PathError)) { // no other source would help
@@ -84,9 +83,12 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 	}
 }
 
+// hintTimeout bounds a read that only serves a hint, so that a hung member doesn't cost the command's whole timeout.
+const hintTimeout = 5 * time.Second
+
 // hasKeys reports whether a member has keys with a prefix. It needs no quorum, and returns false after an error.
-func hasKeys(session *conn.Session, prefix string, timeout time.Duration) bool {
-	ctx, cancel := context.WithTimeout(session.Context, timeout)
+func hasKeys(session *conn.Session, prefix string) bool {
+	ctx, cancel := context.WithTimeout(session.Context, hintTimeout)
 	defer cancel()
 	resp, err := session.Client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly(), clientv3.WithSerializable())
 	return err == nil && resp.Count > 0
