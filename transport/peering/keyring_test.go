@@ -289,7 +289,8 @@ func TestPortStaysOpenBesideARolledBackMember(t *testing.T) {
 	dialed.Dialed, dialed.Credential = true, n1.Dialed(&transport.Hello{Cluster: 7, From: 1, To: 3}, urlOf(3))
 	table.Open(&dialed, 0)
 	table.Update()
-	if n1.Review(true, true, 0); n1.Closed() {
+	n1.Review(true, true, 0)
+	if n1.Closed() {
 		t.Error("the port has closed beside a member without a key")
 	}
 }
