@@ -117,8 +117,10 @@ func moveData(fs disk.FS, from, to string) error {
 	if err != nil {
 		return err
 	}
-	if len(names) == 0 && (!isDir(fs, from) || !isDir(fs, to)) { // otherwise a killed process may have left renames unsynced
-		return nil
+	if len(names) == 0 { // a killed process may have moved all files, and left the renames unsynced
+		if begun, err := allExist(fs, from, to); err != nil || !begun {
+			return err
+		}
 	}
 	if err := fs.MkdirAll(to); err != nil {
 		return err
@@ -136,9 +138,17 @@ func moveData(fs disk.FS, from, to string) error {
 	return errors.Join(fs.SyncDir(to), fs.SyncDir(from))
 }
 
-func isDir(fs disk.FS, dir string) bool {
-	_, err := fs.List(dir)
-	return err == nil
+func allExist(fs disk.FS, dirs ...string) (bool, error) {
+	for _, dir := range dirs {
+		_, err := fs.List(dir)
+		if errors.Is(err, disk.ErrNotExist) {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 func moveFiles(fs disk.FS, from, to string) error {
