@@ -36,7 +36,8 @@ code. COMMAND also inherits this environment, except for the store's password or
 
 A key without a valid name or with a binary value is refused, and so are two keys with one name.
 Unless --override names the variable, a key can't replace an inherited variable or that of an
-earlier PREFIX, or set LD_*, DYLD_*, HOLDFAST_* or ETCDCTL_*.
+earlier PREFIX, or set LD_*, DYLD_*, BASH_ENV, PS4, NODE_OPTIONS, PYTHONPATH, PERL5OPT, RUBYOPT,
+JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS, _JAVA_OPTIONS, HOLDFAST_* or ETCDCTL_*.
 
 Exit codes: that of COMMAND. Before COMMAND starts: 1 a prefix has no keys or can't be read,
 64 invalid command line, 65 a key is refused, 69 the cluster is unavailable, 126 or 127

@@ -46,6 +46,26 @@ func TestEnvRefusals(t *testing.T) {
 	}
 }
 
+// A program that doesn't exist shows that the keys were accepted.
+func TestEnvReservesVariablesThatLoadCode(t *testing.T) {
+	c := start(t, "similar/node/env", "similar/ps4/price", "similar/env")
+	for name := range strings.FieldsSeq("BASH_ENV PS4 NODE_OPTIONS PYTHONPATH PERL5OPT RUBYOPT JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS") {
+		unset(t, name)
+		must(c.Put(t.Context(), name+"/"+strings.ToLower(name), "x"))
+		holdfast.Expect(t, "env "+name+"/ -- /no/such/program", cli.ExitData, "selects a program's code", "--override "+name)
+		holdfast.Expect(t, "env "+name+"/ --override "+name+" -- /no/such/program", cli.ExitNoCommand)
+	}
+	unset(t, "NODE_ENV")
+	unset(t, "ENV")
+	holdfast.Expect(t, "env similar/ -- /no/such/program", cli.ExitNoCommand)
+}
+
+// unset removes an inherited variable until the end of the test.
+func unset(t *testing.T, name string) {
+	t.Setenv(name, "")
+	must(0, os.Unsetenv(name))
+}
+
 func TestEnvWithoutCommandNamesTheExport(t *testing.T) {
 	c := start(t)
 	must(c.Put(t.Context(), "/e/db/host", "h"))

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -20,8 +21,19 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
-// reservedVariables begin the names that load libraries, or that could send inherited credentials to another server.
-var reservedVariables = []string{"LD_", "DYLD_", "HOLDFAST_", "ETCDCTL_"}
+// reservedVariables match the names that make a loader, a shell or a common runtime run other code, or that could send
+// inherited credentials to another server.
+var reservedVariables = []string{
+	"LD_*", "DYLD_*", "BASH_ENV", "PS4", "NODE_OPTIONS", "PYTHONPATH", "PERL5OPT", "RUBYOPT",
+	"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "HOLDFAST_*", "ETCDCTL_*",
+}
+
+func isReserved(name string) bool {
+	return slices.ContainsFunc(reservedVariables, func(pattern string) bool {
+		matched, _ := filepath.Match(pattern, foldName(name)) // the patterns are valid
+		return matched
+	})
+}
 
 // environmentBytesMax is Linux's highest limit for an environment. It ends the read of a mistaken prefix early.
 const environmentBytesMax = 6 << 20
@@ -88,7 +100,6 @@ func (v *variables) add(layer int, e keyspace.Entry) error {
 	}
 	earlier, taken := v.byName[foldName(name)]
 	_, inherited := os.LookupEnv(name)
-	reserved := slices.ContainsFunc(reservedVariables, func(start string) bool { return strings.HasPrefix(foldName(name), start) })
 	allowed := slices.Contains(v.flags.override, name)
 	v.bytes += len(name) + len(e.Value) - len(earlier.name) - len(earlier.Value)
 	switch {
@@ -98,8 +109,8 @@ func (v *variables) add(layer int, e keyspace.Entry) error {
 		return fmt.Errorf("the key %s also has the name %s; to let the later prefix win, pass --override %[2]s", keyspace.Text(earlier.Key), name)
 	case inherited && !allowed:
 		return fmt.Errorf("%s is already set; unset the variable, or pass --override %[1]s", name)
-	case reserved && !allowed:
-		return fmt.Errorf("%s selects a program's libraries or cluster; delete the key, or pass --override %[1]s", name)
+	case isReserved(name) && !allowed:
+		return fmt.Errorf("%s selects a program's code or cluster; delete the key, or pass --override %[1]s", name)
 	case !keyspace.IsText(e.Value):
 		return errors.New("the value is binary data; store the value in base64, or move the key out of the prefix")
 	case v.bytes > environmentBytesMax:
