@@ -88,7 +88,7 @@ func TestSlipsNeedConfirmation(t *testing.T) {
 	holdfast.Expect(t, "kv import empty --prefix /prod/ --prune --max-deletes 2 --dry-run", cli.ExitNo, "delete /prod/a", "--max-deletes is 2")
 	holdfast.Expect(t, "kv import empty --prefix /prod/ --prune --max-deletes 2 -o json", cli.ExitNo, `"outcome":"refused"`, `"warnings":["the file has none`)
 	f.want("", keys)
-	holdfast.Expect(t, "kv import empty --prefix /prod/ --prune --max-deletes 3 -o json", 0, `"undo":"holdfast kv rollback /prod/ --prefix --to `)
+	holdfast.Expect(t, "kv import empty --prefix /prod/ --prune --max-deletes 3 -o json", 0, `"undo":"holdfast kv rollback /prod/a /prod/b /prod/new --to `)
 }
 
 func TestUndoCommandRestoresTheKeys(t *testing.T) {
@@ -106,6 +106,33 @@ func TestUndoCommandRestoresTheKeys(t *testing.T) {
 		f.undo(out)
 		f.want(prefix, map[string]string{"a": value, "b": value})
 		f.check(f.Delete(t.Context(), "", clientv3.WithPrefix()))
+	}
+}
+
+func TestUndoCommandKeepsLaterWrites(t *testing.T) {
+	f := start(t)
+	put := func(value string, names ...string) {
+		for _, name := range names {
+			f.check(f.Put(t.Context(), "/app/"+name, value))
+		}
+	}
+	put("old", "changed", "deleted", "kept", "gone")
+	f.write("app.yaml", "{changed: new, added: new, kept: old, gone: old}\n")
+	out := holdfast.Expect(t, "kv import app.yaml --prefix /app/ --prune", 0)
+	put("later", "kept", "created")
+	f.check(f.Delete(t.Context(), "/app/gone"))
+	f.undo(out)
+	f.want("/app/", map[string]string{"changed": "old", "deleted": "old", "kept": "later", "created": "later"})
+}
+
+func TestUndoCommandNamesThePrefixOfUnlistableKeys(t *testing.T) {
+	f := start(t)
+	f.write("empty", emptyExport)
+	for _, name := range []string{"nul\x00", strings.Repeat("x", undoNamesBytesMax)} {
+		f.check(f.Put(t.Context(), "/app/"+name, "v"))
+		f.undo(holdfast.Expect(t, "kv import empty --prefix /app/ --prune --yes", 0, "To undo: holdfast kv rollback /app/ --prefix --to "))
+		f.want("/app/", map[string]string{name: "v"})
+		f.check(f.Delete(t.Context(), "/app/"+name))
 	}
 }
 

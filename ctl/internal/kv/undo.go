@@ -15,11 +15,32 @@ import (
 // undoBytesMax is the size of restored keys and values up to which one transaction is within the server's default limit.
 const undoBytesMax = 1 << 20
 
-// undoCommand returns the command that returns a selection to its state before the reported changes. It
-// returns "" if the changes delete nothing, or if no argument can name a scope.
-func (f *changeFlags) undoCommand(cmd *cobra.Command, keys keyspace.Selection, r report) string {
+// undoNamesBytesMax bounds the keys that one command line lists.
+const undoNamesBytesMax = 16 << 10
+
+// undoSelection returns only the changed keys, so that the undo keeps later writes to other keys. If a command line
+// can't list the changed keys, undoSelection returns all that the command has selected.
+func undoSelection(selected keyspace.Selection, changes []keyspace.Change) (changed keyspace.Selection) {
+	var bytes int
+	for _, c := range changes {
+		changed = append(changed, keyspace.Scope{Key: c.Key})
+		bytes += len(c.Key)
+	}
+	if bytes > undoNamesBytesMax || slices.ContainsFunc(changed, hasNUL) {
+		return selected
+	}
+	return changed
+}
+
+// hasNUL reports whether no argument can name a scope.
+func hasNUL(s keyspace.Scope) bool { return strings.Contains(s.Key, "\x00") }
+
+// undoCommand returns the command that reverts the reported changes. It returns "" if the changes delete nothing, or if
+// no argument can name a scope.
+func (f *changeFlags) undoCommand(cmd *cobra.Command, selected keyspace.Selection, r report) string {
 	changes := r.sent()
-	if len(transfer.Deletions(changes)) == 0 || slices.ContainsFunc(keys, func(s keyspace.Scope) bool { return strings.Contains(s.Key, "\x00") }) {
+	keys := undoSelection(selected, changes)
+	if len(transfer.Deletions(changes)) == 0 || slices.ContainsFunc(keys, hasNUL) {
 		return ""
 	}
 	var bytes int

@@ -21,6 +21,9 @@ var differences = []difference{{
 	`^exit (0|signal: broken pipe)$|^out (exit_0|Revision N: 1 deletion|Deleted:|To undo:).*|^store lost key "/app/eu/db/host".*`, `^(out )?exit[ _]1$`,
 	"The rollback deletes every key that matches. The release recognized a likely mistake, and deleted the keys in a script anyway.",
 }, {
+	`holdfast kv (rollback|import) `, `^(out To undo: |json \.undo\b).*`, `^(out To undo: |json \.undo\b).*`,
+	"The release's undo named the whole prefix, and so also reverted other clients' later writes.",
+}, {
 	`/sigkill/holdfast (lock|elect) .*busy`, `^survivor .*`, `^$`,
 	"A step of the killed holder's job ran beside the next holder's job.",
 }, {
