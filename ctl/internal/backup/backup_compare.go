@@ -55,6 +55,17 @@ func progressOf(tx *bbolt.Tx) progress {
 	}
 }
 
+// revisionOf returns the revision of a snapshot file, or 0 if this process can't map or read the database.
+func revisionOf(path string) (revision int64) {
+	_ = viewFile(path, func(tx *bbolt.Tx) error {
+		if tx.Bucket([]byte("key")) != nil {
+			revision = max(1, int64(progressOf(tx).revision))
+		}
+		return nil
+	})
+	return revision
+}
+
 func compareDatabases(older, newer *bbolt.Tx) succession {
 	a, b := progressOf(older), progressOf(newer)
 	// etcd doesn't store the index of every entry, so only a later write must have a later index.

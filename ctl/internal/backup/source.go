@@ -68,7 +68,7 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 		if c == nil || failed != nil && !c.current && !c.reaches(failed.source) {
 			return savedSnapshot{}, s.failure()
 		}
-		got, err := export(c.session.Context, c.session.Client, path+partSuffix, f.Timeout)
+		got, err := c.export(path+partSuffix, f.Timeout)
 		if err == nil {
 			saved := s.describe(c, got)
 			err = saved.publish(path)
@@ -81,6 +81,26 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 		c.err = c.session.Explain(err)
 		failed = cmp.Or(failed, c)
 	}
+}
+
+// exportAttempts bounds the requests for a snapshot with the confirmed revision.
+const exportAttempts = 3
+
+// export saves the candidate's snapshot. A proxy can send that request to a member that lags behind the confirmed
+// revision. If every attempt lags, the last snapshot is only a rescue.
+func (c *candidate) export(part string, timeout time.Duration) (got exported, err error) {
+	var revision int64
+	for range exportAttempts {
+		got, err = export(c.session.Context, c.session.Client, part, timeout)
+		if err != nil || !c.current {
+			return got, err
+		}
+		if revision = revisionOf(part); revision == 0 || revision >= c.revision {
+			return got, nil
+		}
+	}
+	c.revision, c.current = revision, false
+	return got, nil
 }
 
 // hintTimeout bounds a read that only serves a hint, so that a hung member doesn't cost the command's whole timeout.

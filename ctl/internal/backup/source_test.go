@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -41,6 +42,8 @@ type scriptedMember struct {
 	revision         int64
 	states           string
 	content          []byte
+	lagging          []byte // the snapshot of another member behind the same proxy, at revision 1
+	snapshots        atomic.Int32
 }
 
 func serveScripted(t *testing.T, description string) (endpoint string) {
@@ -51,6 +54,7 @@ func serveScripted(t *testing.T, description string) (endpoint string) {
 		data = data.with(event{key: "k"})
 	}
 	m.content = data.file(t)
+	m.lagging = timeline{}.file(t)
 	rpc := grpc.NewServer()
 	pb.RegisterMaintenanceServer(rpc, m)
 	pb.RegisterClusterServer(rpc, m)
@@ -107,6 +111,9 @@ func (m *scriptedMember) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_S
 	if m.is("fails") {
 		return errors.New("the transfer has failed")
 	}
+	if m.is("always-lags") || m.is("first-lags") && m.snapshots.Add(1) == 1 {
+		return stream.Send(&pb.SnapshotResponse{Blob: m.lagging})
+	}
 	return stream.Send(&pb.SnapshotResponse{Blob: m.content})
 }
 
@@ -124,6 +131,7 @@ func TestChoiceOfSource(t *testing.T) {
 		{"Ax5 Ay2:quorum", 1, []string{foreign}},
 		{"Ax4:quorum,fails Ax5:quorum", 1, nil},
 		{"Ax5:quorum,fails Ax2", -1, nil},
+		{"Ax5:quorum,first-lags", 0, nil},
 		{"Ax3", 0, []string{stale}},
 		{"Ax2:memory Ax5 Ax3", 1, []string{stale}},
 		{"Ax3 Ax5:memory", 1, []string{stale}},
@@ -184,11 +192,12 @@ func TestDoubtfulSnapshotReplacesNoFile(t *testing.T) {
 	expectRun(t, save+stale, cli.ExitUnavailable, "saved at "+path+".rescue-3")
 	expectRun(t, save+stale, cli.ExitUnavailable, "no file was saved")
 	expectRun(t, save+serveScripted(t, "Ay2:quorum")+","+stale, cli.ExitNo, "saved at "+path+".rescue-2")
+	expectRun(t, save+serveScripted(t, "Ax6:quorum,always-lags"), cli.ExitUnavailable, "saved at "+path+".rescue-1")
 	got := map[string]int64{}
 	for _, file := range must(filepath.Glob(path + "*")) {
 		got[filepath.Base(file)] = must(interchange.Verify(file)).Revision
 	}
-	if want := map[string]int64{"s.db": 5, "s.db.rescue-3": 3, "s.db.rescue-2": 2}; !maps.Equal(got, want) {
+	if want := map[string]int64{"s.db": 5, "s.db.rescue-3": 3, "s.db.rescue-2": 2, "s.db.rescue-1": 1}; !maps.Equal(got, want) {
 		t.Errorf("files and revisions %v, want %v", got, want)
 	}
 }
