@@ -1,15 +1,19 @@
 package keys
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 )
@@ -29,6 +33,44 @@ func (cancelingMember) Watch(stream pb.Watch_WatchServer) error {
 	}
 	<-stream.Context().Done()
 	return nil
+}
+
+// restoredMember ends the first stream, and then has another cluster ID. Its revision has passed the former revision,
+// and the watched key never existed, so only the ID shows the restore.
+type restoredMember struct {
+	pb.UnimplementedWatchServer
+	pb.UnimplementedKVServer
+	restores atomic.Uint64
+}
+
+func (m *restoredMember) header() *pb.ResponseHeader {
+	return &pb.ResponseHeader{ClusterId: 1 + m.restores.Load(), Revision: 10 + int64(m.restores.Load())}
+}
+
+func (m *restoredMember) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
+	return &pb.RangeResponse{Header: m.header()}, nil
+}
+
+func (m *restoredMember) Watch(stream pb.Watch_WatchServer) error {
+	if err := stream.Send(&pb.WatchResponse{Header: m.header(), Created: true}); err != nil {
+		return err
+	}
+	if m.restores.CompareAndSwap(0, 1) {
+		return status.Error(codes.Unavailable, "stopped")
+	}
+	return status.Error(codes.Aborted, "the watch has resumed")
+}
+
+func TestWatchNoticesANewClusterID(t *testing.T) {
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	s, m := grpc.NewServer(), &restoredMember{}
+	pb.RegisterWatchServer(s, m)
+	pb.RegisterKVServer(s, m)
+	go s.Serve(l)
+	defer s.Stop()
+	if _, err := holdfast.Run(t, "watch", "k", "--endpoints", l.Addr().String()); !errors.Is(err, keyspace.ErrRewound) {
+		t.Errorf("got %v", err)
+	}
 }
 
 func TestMirrorRejectsEventsOfAnotherHistory(t *testing.T) {

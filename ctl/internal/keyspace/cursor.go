@@ -22,8 +22,8 @@ import (
 // verifyEvery is the time between two checks of an open stream. A proxy keeps a stream open through a restore.
 const verifyEvery = 10 * time.Second
 
-// ErrRewound means that the store has lost changes that a Cursor has seen.
-var ErrRewound = errors.New("the store has returned to an older state, as after a restore")
+// ErrRewound means that the store may have lost changes that a Cursor has seen.
+var ErrRewound = errors.New("the store has returned to an older state or has a new cluster ID, as after a restore")
 
 // Cursor is the position of a watch. It replaces the watch of etcd's client, which resumes silently after a lost
 // connection, even in a restored store whose revisions have another meaning.
@@ -33,7 +33,8 @@ type Cursor struct {
 	Scope   Scope
 	Next    int64 // the first revision to deliver; 0 for those after the member's revision
 
-	seen atomic.Pointer[observation] // nil before the first response
+	seen    atomic.Pointer[observation] // nil before the first response
+	cluster atomic.Uint64               // the ID in the first response; etcd's proxy reports none
 }
 
 // observation is a fact about the store's history that only a restore can undo.
@@ -58,6 +59,7 @@ func (c *Cursor) Read(ctx context.Context) (*clientv3.GetResponse, error) {
 			seen.newest = &mvccpb.Event{Kv: kv}
 		}
 	}
+	c.cluster.Store(resp.Header.ClusterId)
 	c.seen.Store(seen)
 	return resp, nil
 }
@@ -89,6 +91,7 @@ func (c *Cursor) Watch(ctx context.Context, deliver func(events []*mvccpb.Event,
 			err = c.verify(ctx, true)
 		case resp.Created:
 			c.Next = cmp.Or(c.Next, resp.Header.GetRevision()+1)
+			c.cluster.Store(resp.Header.GetClusterId())
 			c.seen.Store(&observation{revision: resp.Header.GetRevision()})
 		case len(resp.Events) == 0:
 			c.advance(resp.Header.GetRevision())
@@ -128,8 +131,8 @@ func (c *Cursor) monitor(ctx context.Context) error {
 	}
 }
 
-// verify returns ErrRewound if the store's revision has gone backwards, or if the store's history lacks the newest
-// change. The read is linearizable, so a lagging member is not mistaken for a restored member.
+// verify returns ErrRewound if the cluster's ID has changed, its revision has gone backwards, or its history lacks the
+// newest change. The read is linearizable, so a lagging member is not mistaken for a restored member.
 func (c *Cursor) verify(ctx context.Context, compareValue bool) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -148,6 +151,8 @@ func (c *Cursor) verify(ctx context.Context, compareValue bool) error {
 		c.seen.CompareAndSwap(seen, &observation{revision: seen.revision})
 		return nil
 	case errors.Is(err, rpctypes.ErrFutureRev), err == nil && resp.Header.Revision < seen.revision:
+		return ErrRewound
+	case err == nil && c.cluster.Load() != 0 && resp.Header.ClusterId != c.cluster.Load():
 		return ErrRewound
 	case err != nil, newest == nil, newest.Type == mvccpb.Event_DELETE && len(resp.Kvs) == 0:
 		return err
