@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
-	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -33,7 +32,7 @@ lock. If the member is running, its newest batches may appear torn.`,
 }
 
 // placeOf returns the files that an argument means, which is a data directory or a WAL directory.
-func placeOf(dir string) datadir.Place { return offline.DataDirs{Data: dir}.Place() }
+func placeOf(dir string) (datadir.Place, error) { return datadir.At(disk.ReadOnly{}, dir, "").Find() }
 
 func newWALList() *cobra.Command {
 	return &cobra.Command{
@@ -41,7 +40,11 @@ func newWALList() *cobra.Command {
 		Short: "List the WAL's files with their roles and entries",
 		Args:  cli.ExactArgs(1),
 		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
-			rows, err := wal.List(disk.ReadOnly{}, placeOf(args[0]).WAL)
+			place, err := placeOf(args[0])
+			if err != nil {
+				return err
+			}
+			rows, err := wal.List(disk.ReadOnly{}, place.WAL)
 			if err != nil {
 				return walError(err)
 			}
@@ -59,7 +62,11 @@ func newWALCat() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&entries, "entries", false, "also print the entries of each batch")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		return walError(wal.Cat(disk.ReadOnly{}, placeOf(args[0]).WAL, func(row wal.BatchRow) error {
+		place, err := placeOf(args[0])
+		if err != nil {
+			return err
+		}
+		return walError(wal.Cat(disk.ReadOnly{}, place.WAL, func(row wal.BatchRow) error {
 			return wal.WriteBatch(cmd.OutOrStdout(), row, entries)
 		}))
 	})
@@ -74,8 +81,12 @@ func newWALVerify() *cobra.Command {
 report any damage. "holdfast check" also explains the result and gives the next step.`,
 		Args: cli.ExactArgs(1),
 		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
+			place, err := placeOf(args[0])
+			if err != nil {
+				return err
+			}
 			fs := disk.RecordReadErrors(disk.ReadOnly{})
-			err := verifyWAL(cmd.OutOrStdout(), fs, placeOf(args[0]))
+			err = verifyWAL(cmd.OutOrStdout(), fs, place)
 			if err != nil && fs.Failed() != nil {
 				return walError(disk.AfterReadErrors(fs.Failed(), err))
 			}
