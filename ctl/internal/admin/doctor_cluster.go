@@ -78,7 +78,7 @@ func (d *doctor) checkCluster(ctx context.Context) {
 		d.addCoded(level, "member "+strings.Join(p.labels, ", "), reason.Condition{Code: p.Reason, Text: cmp.Or(p.Note, p.State)}, withConnection(d.cmd, &d.flags.Flags, p.Next))
 	}
 	for _, f := range linkFindings(rows) {
-		d.add(levelWarning, "links", f.Headline+": "+f.Cause, f.Next)
+		d.add(levelWarning, "links", f.Headline+": "+f.Cause, withConnection(d.cmd, &d.flags.Flags, f.Next))
 	}
 	versions := map[string][]string{}
 	for i := range rows {

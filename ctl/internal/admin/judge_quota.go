@@ -3,14 +3,9 @@ package admin
 import (
 	"fmt"
 	"slices"
-	"strings"
-
-	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/advice"
-	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
@@ -130,16 +125,4 @@ func (r *memberStatus) compactionDisarms(rows []memberStatus) bool {
 		}
 	}
 	return true
-}
-
-// withConnection adds the connection flags of cmd to the quota's commands in a next step. Without those flags, a pasted
-// compaction would discard the history of the default cluster. The console has no cmd.
-func withConnection(cmd *cobra.Command, f *conn.Flags, next string) string {
-	if cmd == nil {
-		return next
-	}
-	for _, command := range []string{"compaction --keep 0", "alarm disarm", "du", "del PREFIX --prefix"} {
-		next = strings.ReplaceAll(next, "holdfast "+command, guard.CommandLine(cmd, f, command, nil, nil))
-	}
-	return next
 }

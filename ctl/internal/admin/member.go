@@ -111,7 +111,7 @@ func change(cmd *cobra.Command, f *conn.ClientFlags, do func(context.Context, *c
 	if err != nil {
 		return err
 	}
-	return f.With(cmd.Context(), func(ctx context.Context, c *clientv3.Client) error {
+	err = f.With(cmd.Context(), func(ctx context.Context, c *clientv3.Client) error {
 		err := do(ctx, c, out)
 		if errors.Is(err, rpctypes.ErrMemberNotEnoughStarted) {
 			list, _ := c.MemberList(ctx, clientv3.WithSerializable()) // without it the refusal says less
@@ -119,6 +119,7 @@ func change(cmd *cobra.Command, f *conn.ClientFlags, do func(context.Context, *c
 		}
 		return explainChange(err)
 	})
+	return refusalWithConnection(cmd, &f.Flags, err)
 }
 
 // startFirst says who has to start before the members may change.

@@ -27,6 +27,7 @@ Ctrl-C only stops the waiting. The command is idempotent: run it again to resume
 
 // replacement is the work of one "member replace".
 type replacement struct {
+	cmd     *cobra.Command
 	flags   *conn.ClientFlags
 	session *conn.Session
 	out     *cli.Printer
@@ -66,10 +67,10 @@ func newMemberReplace() *cobra.Command {
 			return err
 		}
 		defer r.session.Close()
-		r.which = args[0]
+		r.cmd, r.which = cmd, args[0]
 		done, err := r.prepare(ctx)
 		if err != nil || done || !wait {
-			return err
+			return refusalWithConnection(cmd, &f.Flags, err)
 		}
 		return r.wait(ctx)
 	})
@@ -212,7 +213,7 @@ func (r *replacement) wait(ctx context.Context) error {
 			tell("%s is waiting to be readmitted …", own.label())
 		case slices.Contains([]string{"ok", "full", "damaged", "alarm"}, own.State) && !own.has(reason.Joining) && (r.learner || !own.member.IsLearner):
 			if own.State == "damaged" { // the alarm is of its old data
-				r.say("alarm", "The cluster accepts writes again after holdfast alarm disarm.")
+				r.say("alarm", "The cluster accepts writes again after: holdfast alarm disarm")
 			}
 			r.say("joined", "%s has rejoined, with the data directory that it was started with.", own.label())
 			return nil
@@ -228,7 +229,7 @@ func (r *replacement) wait(ctx context.Context) error {
 
 // say prints one step.
 func (r *replacement) say(step, format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
+	text := withConnection(r.cmd, &r.flags.Flags, fmt.Sprintf(format, args...), "status")
 	_ = r.out.Print(map[string]string{"step": step, "text": text}, "%s\n", text) // the work goes on without a reader
 }
 

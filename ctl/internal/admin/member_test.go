@@ -58,6 +58,19 @@ func TestMemberChangesNameTheCertificateStep(t *testing.T) {
 	expectRun(t, "member add n2 --learner"+secure(), 0, step)
 }
 
+// A pasted command without the endpoints would change the default cluster, whose members may have the same names.
+func TestAdviceOnMembersNamesTheCluster(t *testing.T) {
+	c := servertest.Start(t, 3)
+	c.Stop(2)
+	at := " --endpoints " + c.Addr(c.Leader())
+	for _, command := range []string{"status", "status -o json"} {
+		expectRun(t, command+at, cli.ExitUnavailable, "holdfast member replace"+at+" n3")
+	}
+	for _, command := range []string{"member remove nobody", "member replace nobody"} {
+		expectRun(t, command+at, cli.ExitNo, "see holdfast member list"+at+" (")
+	}
+}
+
 func TestStartFlagsOnSharedHost(t *testing.T) {
 	member := func(id uint64, peer string, clients ...string) *pb.Member {
 		return &pb.Member{ID: id, PeerURLs: []string{peer}, ClientURLs: clients}

@@ -76,6 +76,6 @@ func (d *doctor) writeNotes() {
 
 func (d *doctor) writeNotesAbout(about string, notes []Finding) {
 	for _, f := range notes {
-		writeFinding(d.notes, finding{Level: levelNotice, About: about, Found: f.Headline + ": " + f.Cause, Do: f.Next})
+		writeFinding(d.notes, finding{Level: levelNotice, About: about, Found: f.Headline + ": " + f.Cause, Do: withConnection(d.cmd, &d.flags.Flags, f.Next)})
 	}
 }

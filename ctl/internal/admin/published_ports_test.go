@@ -65,6 +65,7 @@ func TestStatusBehindGateway(t *testing.T) {
 	t.Cleanup(work.Wait)
 	work.Go(func() { _ = gateway.Run(t.Context()) })
 	out, _ := holdfast(t, "status", "--endpoints", l.Addr().String())
+	out = strings.ReplaceAll(out, "--endpoints "+l.Addr().String(), "") // in the next steps
 	if strings.Count(out, l.Addr().String()) != 1 || strings.Contains(out, "swapped") || strings.Contains(out, "recover") {
 		t.Errorf("want one row for the gateway, and no alarm:\n%s", out)
 	}

@@ -128,21 +128,22 @@ func (v *statusView) collect(ctx context.Context) ([]memberStatus, error) {
 		return nil, err
 	}
 	v.members = members
-	for i := range rows {
-		r := &rows[i]
-		r.Next = withConnection(v.cmd, &v.flags.Flags, r.Next)
-		for n := range r.Notices {
-			r.Notices[n].Next = withConnection(v.cmd, &v.flags.Flags, r.Notices[n].Next)
-		}
-	}
 	return rows, errors.Join(verdict(rows), whyPartial(rows, cmp.Or(openErr, err)))
 }
 
 func (v *statusView) print(rows []memberStatus) error {
-	if v.out.JSON {
-		return json.NewEncoder(v.out.W).Encode(rows)
+	style := style{color: v.color, width: terminalWidth(v.screen), priorities: isScreen(v.notes), cmd: v.cmd, flags: &v.flags.Flags}
+	if !v.out.JSON {
+		return printStatus(v.out.W, v.notes, rows, style)
 	}
-	return printStatus(v.out.W, v.notes, rows, style{color: v.color, width: terminalWidth(v.screen), priorities: isScreen(v.notes)})
+	for i := range rows {
+		r := &rows[i]
+		r.Next = style.step(r.Next)
+		for n := range r.Notices {
+			r.Notices[n].Next = style.step(r.Notices[n].Next)
+		}
+	}
+	return json.NewEncoder(v.out.W).Encode(rows)
 }
 
 var errNoLogin = errors.New("login is impossible without a quorum, so only the endpoints' public reports are shown")
@@ -219,7 +220,7 @@ func printStatus(w, notes io.Writer, rows []memberStatus, style style) error {
 		if style.color && f.Problem {
 			f.Headline = "\x1b[1;31m" + f.Headline + "\x1b[0m"
 		}
-		fmt.Fprintf(&text, "\n%s: %s\n  → %s\n", f.Headline, f.Cause, cli.Indented(f.Next, 4))
+		fmt.Fprintf(&text, "\n%s: %s\n  → %s\n", f.Headline, f.Cause, cli.Indented(style.step(f.Next), 4))
 	}
 	_, err := io.WriteString(w, text.String())
 	return err

@@ -11,10 +11,12 @@ import (
 	"text/tabwriter"
 	"unicode/utf8"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"github.com/holdfast-db/holdfast/internal/base/wordwrap"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
 // style says how status may format its text. The zero value is for a pipe.
@@ -22,7 +24,12 @@ type style struct {
 	color      bool
 	width      int  // of the terminal; 0 if the table must have all columns
 	priorities bool // the notes list the members' priorities
+
+	cmd   *cobra.Command // whose connection flags the next steps repeat, or nil
+	flags *conn.Flags
 }
+
+func (s style) step(next string) string { return withConnection(s.cmd, s.flags, next) }
 
 // terminalWidth returns 0 unless w is a terminal that knows its size.
 func terminalWidth(w io.Writer) int {

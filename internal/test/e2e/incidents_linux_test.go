@@ -178,7 +178,7 @@ func TestDoctorNamesDistantLeaderAndResets(t *testing.T) {
 	poll.Within(t, poll.Limit, func() error {
 		withEndpoints(t, "move-leader n3", m.ClientURL) // doctor shows whether the command has worked
 		_, stderr := doctorOf(t, m, "--links")
-		return mismatch(stderr, `n1 – n3: round trip (8|9|1\d)\d ms`, `the leader n3 is distant.*\n.*holdfast move-leader n[12]`)
+		return mismatch(stderr, `n1 – n3: round trip (8|9|1\d)\d ms`, `the leader n3 is distant.*\n.*holdfast move-leader --endpoints \S+ n[12]`)
 	})
 	poll.Within(t, poll.Limit, func() error {
 		network.HangUp(0)

@@ -17,6 +17,9 @@ var differences = []difference{{
 	`/(terminal.*|job-control)/holdfast status --watch`, `^out MEMBER was paused .*`, `^out MEMBER was paused .*`,
 	"A pause appears only on a busy machine, with any binary.",
 }, {
+	`holdfast (status|doctor)`, `^$`, ` --endpoints \S+`,
+	"Without the endpoints, a pasted next step changed the members of the default cluster.",
+}, {
 	`kv rollback --pattern \S+ --to 41$`,
 	`^exit (0|signal: broken pipe)$|^out (exit_0|Revision N: 1 deletion|Deleted:|To undo:).*|^store lost key "/app/eu/db/host".*`, `^(out )?exit[ _]1$`,
 	"The rollback deletes every key that matches. The release recognized a likely mistake, and deleted the keys in a script anyway.",
