@@ -34,7 +34,7 @@ restart by "holdfast env --restart", if env is COMMAND, or a script starts env w
 
 At SIGTERM or SIGINT, register first deletes the key, waiting at most a second, and then passes
 the signal on. COMMAND also gets SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 and SIGWINCH, but no other
-signal. After SIGTERM, register waits for COMMAND's whole process group.
+signal. After SIGTERM and COMMAND's exit, register waits up to a minute for its process group.
 
 COMMAND gets the standard streams, but no flag such as --user. A password in $HOLDFAST_USER or
 $HOLDFAST_PASSWORD reaches COMMAND only if COMMAND is holdfast, and never reaches the check.
@@ -204,10 +204,14 @@ func (r *registration) serve(ctx context.Context) error {
 	return cli.ExitSilently(r.code)
 }
 
+// drainWait limits the wait for a terminated command's group, in which a helper may ignore SIGTERM.
+const drainWait = time.Minute
+
 // supervise returns when the command has exited. It withdraws the key before the service is stopped or restarted.
 // After SIGTERM, it waits for the command's whole group, because a shell exits before its service has drained.
 func (r *registration) supervise(ctx context.Context, link *os.File) {
 	messages := announcements(link)
+	var drainEnd time.Duration // a reading of uptime
 	for restarting := false; r.exitedAt.IsZero() || r.relayed || r.terminated && r.job.Running(); {
 		var poll <-chan time.Time // nil until the command has exited
 		if !r.exitedAt.IsZero() {
@@ -215,12 +219,17 @@ func (r *registration) supervise(ctx context.Context, link *os.File) {
 		}
 		select {
 		case <-poll:
+			if uptime() >= drainEnd {
+				r.logf("the command's remaining processes still run after %v: exiting without them", drainWait)
+				return
+			}
 		case received := <-r.signals:
 			if (received == syscall.SIGTERM || received == syscall.SIGINT) && !r.stopping {
 				r.unlist(ctx)
 			}
 			r.forward(received.(syscall.Signal))
 		case code := <-r.job.Exited:
+			drainEnd = uptime() + drainWait
 			r.commandExited(code)
 		case <-r.job.CtrlC:
 			r.unlist(ctx)

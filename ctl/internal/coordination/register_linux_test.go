@@ -57,6 +57,18 @@ func TestRegistrationLastsAsLongAsTheCommand(t *testing.T) {
 	}
 }
 
+func TestHelperThatIgnoresSIGTERMDelaysTheExitOnlyForAWhile(t *testing.T) {
+	f := start(t, 1)
+	p := f.run("register k v --ttl 1h", `exec 8<&0; (trap '' TERM; echo serving; exec cat <&8) & wait`)
+	p.prints("serving")
+	p.signal(syscall.SIGTERM)
+	f.suspend(restlessFile, "")
+	p.prints("exiting without them")
+	p.exits(143)
+	p.send("the helper continues\n")
+	p.prints("the helper continues")
+}
+
 func TestOldInstanceLeavesItsSuccessorAlone(t *testing.T) {
 	f := start(t, 1)
 	c := f.Client()
