@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,8 +22,17 @@ import (
 // are served meanwhile. When the clients are gone all of the memory is released.
 func TestHugeRangesAreBounded(t *testing.T) {
 	const bound = 64 * mib
+	t.Run("by the setting", func(t *testing.T) {
+		boundsHugeRanges(t, bound, func(cfg *Config) { cfg.ResponseMemoryBytes = bound })
+	})
+	t.Run("by the memory limit", func(t *testing.T) {
+		boundsHugeRanges(t, bound, withMemory(new(atomic.Int64), 4*bound))
+	})
+}
+
+func boundsHugeRanges(t *testing.T, bound int64, limit func(*Config)) {
 	// The large requests never time out, so a small request that waits behind them fails.
-	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes, cfg.Seams.ResponseTimeout = bound, time.Hour })
+	c := newCluster(t, 1, limit, func(cfg *Config) { cfg.Seams.ResponseTimeout = time.Hour })
 	putKeys(t, c, 32, mib)
 	s := c.members[0]
 	before := memory()

@@ -82,7 +82,7 @@ func ourEngineFlags() []Option {
 			Help: "Serve watches while this member is a learner. Events are correct and in order, but may arrive late. etcd's learners refuse watches.",
 			bind: truth(func(c *server.Config) *bool { return &c.LearnerWatch })},
 		{Name: "response-memory-bytes",
-			Help: "Memory limit in bytes for all client responses that are not yet sent. " +
+			Help: "Memory limit in bytes for all client responses that are not yet sent; at most a quarter of the process's memory limit applies. " +
 				"Each connection has a share of the limit; requests wait while their connection's share is in use.",
 			bind: natural64(func(c *server.Config) *uint64 { return &c.ResponseMemoryBytes })},
 		{Name: "memory-limit-bytes",

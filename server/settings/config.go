@@ -91,7 +91,8 @@ type Config struct {
 	NoSpaceDisarmPercent uint
 
 	// ResponseMemoryBytes bounds the memory of all responses that are being built
-	// or sent; requests whose responses don't fit wait.
+	// or sent; requests whose responses don't fit wait. At most a quarter of the
+	// memory limit applies.
 	ResponseMemoryBytes uint64
 	// MemoryLimitBytes is the memory that the process may use. The member refuses
 	// writes that add data before the process reaches it. 0 means the limit of the

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/holdfast-db/holdfast/internal/health/capacity"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/wal"
@@ -150,6 +151,13 @@ func (s *Settings) raiseRaftTimeout(flag string, timeout time.Duration) time.Dur
 	}
 	s.Raised = append(s.Raised, fmt.Sprintf("%s increased to minimum value: %v", flag, raftTimeoutMin))
 	return raftTimeoutMin
+}
+
+// ResponseMemory returns the bytes that all responses may hold. Unread responses must not get a member killed, so they
+// get at most a quarter of the current memory limit.
+func (s *Settings) ResponseMemory() int64 {
+	limit, _ := capacity.LimitFor(s.MemoryLimitBytes) // package memguard logs the error
+	return max(capacity.Smaller(int64(s.ResponseMemoryBytes), limit.Bytes/4), responseMemoryMin)
 }
 
 // memoryLimitMin catches a limit that was meant in MiB or KiB.

@@ -67,7 +67,7 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 	writes *detour.Detour) *Front {
 	f := &Front{
 		set: set, log: log, metrics: counts, tracer: tracer, member: member, addresses: addresses, activity: member.Activity(), detour: writes,
-		responses: api.NewResponses(int64(set.ResponseMemoryBytes), set.Limits.ResponseBytes, cmp.Or(set.Seams.ResponseTimeout, set.RequestTimeout())),
+		responses: api.NewResponses(set.ResponseMemory(), set.Limits.ResponseBytes, cmp.Or(set.Seams.ResponseTimeout, set.RequestTimeout())),
 	}
 	f.activity.Notices = addresses.topNotices
 	f.readiness.ready = f.newHealthHandler().ready
