@@ -14,6 +14,9 @@ var differences = []difference{{
 	`holdfast status.* json`, `^json \[\]\.pause\..*`, `^json \[\]\.pause\..*`,
 	"A pause appears only on a busy machine, with any binary.",
 }, {
+	`holdfast status.* json`, `^$`, `^json \[\]\.space\..*`,
+	"The use of the quota is a new field, which no earlier script reads.",
+}, {
 	`/(terminal.*|job-control)/holdfast status --watch`, `^out MEMBER was paused .*`, `^out MEMBER was paused .*`,
 	"A pause appears only on a busy machine, with any binary.",
 }, {
