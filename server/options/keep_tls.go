@@ -1,6 +1,7 @@
 package options
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,20 +10,40 @@ import (
 
 // keepTLS refuses variables that would remove TLS or client authentication that the file demands. Images and service
 // units set variables that the file's author never sees. A flag is deliberate, and may override anything.
+// An image's default must not defeat the TLS settings of flags and variables either.
 func (s *Set) keepTLS() error {
-	file := s.fileAlone
-	if file == nil {
-		return nil
-	}
 	client := []string{"client-cert-auth", "trusted-ca-file", "cert-file", "auto-tls"}
 	peer := []string{"peer-client-cert-auth", "peer-trusted-ca-file", "peer-cert-file", "peer-auto-tls"}
-	return errors.Join(
+	defaults := errors.Join(s.checkDefaultURLs("listen-client-urls", client), s.checkDefaultURLs("listen-peer-urls", peer))
+	file := s.fileAlone
+	if file == nil {
+		return defaults
+	}
+	variables := errors.Join(
 		s.keepEncrypted(file, []string{"listen-client-urls", "listen-client-http-urls"}, client),
 		s.keepEncrypted(file, []string{"listen-peer-urls"}, peer),
 		s.keepEncrypted(file, []string{"listen-metrics-urls"}, nil),
 		s.keepEnabled(file, "client-cert-auth"),
 		s.keepEnabled(file, "peer-client-cert-auth"),
 	)
+	return cmp.Or(variables, defaults)
+}
+
+// checkDefaultURLs refuses a plaintext URL from a HOLDFAST_DEFAULT_ variable if one of the security options is set.
+// The built-in defaults are plaintext too, but listen only on loopback.
+func (s *Set) checkDefaultURLs(listener string, security []string) error {
+	r := s.byName[listener]
+	plaintext, _ := splitByTLS(r.text)
+	if r.origin.Kind != FromDefault || r.variable() == "" || len(plaintext) == 0 {
+		return nil
+	}
+	for _, name := range security {
+		if s.byName[name].asks() {
+			return fmt.Errorf("%s=%s would serve without TLS, although --%s is set; give --%s an https URL, or pass --%[4]s=%[2]s if plaintext is intended",
+				r.variable(), r.text, name, r.Name)
+		}
+	}
+	return nil
 }
 
 // keepEncrypted checks a group of listeners that serve the same data. If the file asks for TLS, by a URL or, without

@@ -40,6 +40,33 @@ func TestImageDefaults(t *testing.T) {
 	}
 }
 
+func TestImageDefaultsCannotRemoveTLS(t *testing.T) {
+	for _, c := range []struct{ args, environ, file, refused string }{
+		{args: "--cert-file=c --key-file=k --trusted-ca-file=ca", refused: "listen-client-urls"},
+		{environ: "ETCD_CLIENT_CERT_AUTH=true", refused: "listen-client-urls"},
+		{args: "--auto-tls --listen-client-http-urls=https://0.0.0.0:1", file: "name: a", refused: "listen-client-urls"},
+		{environ: "ETCD_PEER_TRUSTED_CA_FILE=ca", refused: "listen-peer-urls"},
+
+		{args: "--cert-file=c", environ: "ETCD_LISTEN_CLIENT_URLS=https://0.0.0.0:1"},
+		{args: "--cert-file=c", environ: "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379"},
+		{args: "--cert-file=c", file: "listen-client-urls: http://0.0.0.0:2379"},
+		{args: "--client-cert-auth=false --cert-file="},
+	} {
+		environ := imageVariables(t) + " " + c.environ
+		_, err := parse(t, c.args, environ, c.file)
+		switch {
+		case c.refused == "" && err == nil:
+		case c.refused == "" || err == nil || !strings.Contains(err.Error(), "give --"+c.refused):
+			t.Errorf("%+v: error %v", c, err)
+		default:
+			advised := regexp.MustCompile(`pass (--\S+)`).FindStringSubmatch(err.Error())[1]
+			if _, err := parse(t, strings.TrimSpace(c.args+" "+advised), environ, c.file); err != nil {
+				t.Errorf("%+v with %s: %v", c, advised, err)
+			}
+		}
+	}
+}
+
 func TestVariablesCannotRemoveTLS(t *testing.T) {
 	const (
 		https      = "listen-client-urls: https://0.0.0.0:1"
