@@ -34,3 +34,31 @@ func TestRequiresCertificates(t *testing.T) {
 		}
 	}
 }
+
+func TestRestrictionsNeedACA(t *testing.T) {
+	for _, c := range []struct {
+		scheme  string
+		tls     TLS
+		refused bool
+	}{
+		{"https", TLS{ClientCertAuth: true}, true},
+		{"https", TLS{AllowedCN: "a"}, true},
+		{"https", TLS{AllowedHostname: "a"}, true},
+		{"https", TLS{}, false},
+		{"https", TLS{ClientCertAuth: true, TrustedCAFile: "ca.crt"}, false},
+		{"https", TLS{AllowedCN: "a", TrustedCAFile: "ca.crt"}, false},
+		{"https", TLS{ClientCertAuth: true, AllowedHostname: "a"}, false},
+		{"http", TLS{ClientCertAuth: true}, false},
+	} {
+		c.tls.CertFile = "member.crt"
+		urls := []*url.URL{{Scheme: c.scheme, Host: "192.0.2.1:1"}}
+		for flag, set := range map[string]*Settings{
+			"--trusted-ca-file":      {Config: Config{ClientTLS: c.tls}, ListenClient: urls},
+			"--peer-trusted-ca-file": {Config: Config{PeerTLS: c.tls}, ListenPeer: urls},
+		} {
+			if err := set.parseTLS(); (err != nil) != c.refused || err != nil && !strings.HasSuffix(err.Error(), flag) {
+				t.Errorf("%+v, without %s: %v", c, flag, err)
+			}
+		}
+	}
+}

@@ -44,6 +44,24 @@ func (s *Settings) parseTLS() (err error) {
 	if u := firstTLS(s.ListenPeer); u != nil && !s.PeerTLS.Given() {
 		return fmt.Errorf("TLS key/cert (--peer-cert-file, --peer-key-file) must be provided for peer url %s with HTTPS scheme", u)
 	}
+	return errors.Join(
+		s.ClientTLS.checkTrust("--", slices.Concat(s.ListenClient, s.ListenHTTP, s.ListenMetrics)),
+		s.PeerTLS.checkTrust("--peer-", s.ListenPeer),
+	)
+}
+
+// checkTrust refuses settings that seem to restrict the callers of TLS listeners, but admit strangers. Without a CA
+// file, the system's CAs verify certificates, which is safe only with a list of names. prefix begins the flags' names.
+func (t *TLS) checkTrust(prefix string, listen []*url.URL) error {
+	listed := t.AllowedCN != "" || t.AllowedHostname != ""
+	switch {
+	case t.TrustedCAFile != "" || firstTLS(listen) == nil:
+		return nil
+	case t.ClientCertAuth && !listed:
+		return fmt.Errorf("%sclient-cert-auth would admit a certificate from any of the system's CAs: set %[1]strusted-ca-file", prefix)
+	case listed && !t.ClientCertAuth:
+		return fmt.Errorf("the list of allowed names would have no effect, because callers need no certificate: set %strusted-ca-file", prefix)
+	}
 	return nil
 }
 
