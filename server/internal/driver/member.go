@@ -85,7 +85,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.replica.Recovered().Tail = nil
 	m.monitor.rules, m.monitor.began, m.monitor.ask = started.Monitor, time.Now(), make(chan string, asksMax)
 	m.home.file, m.home.atStart = started.OpenHome()
-	m.openTokenFile(fs, started.HadData)
+	m.openTokenFile(fs)
 	m.publishMarks()
 	m.reportRecovery()
 	m.driver = newDriver(m.replica, m.log, m.metrics)

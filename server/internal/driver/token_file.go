@@ -36,32 +36,29 @@ type tokenNote struct {
 	Boot        uint64           `json:"boot"`
 }
 
-// load begins the tokens' replay. last is the last index of the log that the member had before this start, or 0.
-// After an error, the member judges tokens as a new member does.
-func (f *tokenFile) load(last uint64) error {
+// load begins the tokens' replay. Without a readable file, the member judges tokens as a new member does.
+func (f *tokenFile) load() error {
 	var note tokenNote
 	found, err := recovery.LoadNote(f.fs, f.name, &note)
 	switch {
 	case err != nil:
-		f.tokens.BeginReplay(token.Record{}, 0)
+		f.tokens.BeginReplay(token.Record{})
 	case !found:
-		if last == 0 {
-			f.atStart = &token.Record{}
-		}
-		f.tokens.BeginReplay(token.Record{}, last)
+		f.atStart = &token.Record{}
+		f.tokens.BeginReplay(token.Record{})
 	default:
 		if note.Incarnation != f.incarnation {
 			note.Applied = 0 // the data was replaced, so the index may belong to another log
 		}
 		f.found = true
 		f.atStart = &note.Record
-		f.tokens.BeginReplay(note.Record, 0)
+		f.tokens.BeginReplay(note.Record)
 	}
 	return err
 }
 
-// markStart stores the loaded record, or a new disk's empty record, under the present boot number. A start that finds
-// a log without a record revives tokens, and so does release 0.10 if the record's boot number is outdated.
+// markStart stores the loaded record, or an empty record, under the present boot number. After a rollback, release 0.10
+// revives tokens if it finds a log without a record, or a record whose boot number is outdated.
 func (f *tokenFile) markStart() error {
 	if f.atStart == nil {
 		return nil
@@ -80,7 +77,7 @@ func (f *tokenFile) save(applied uint64) error {
 }
 
 // openTokenFile must be called before the member applies an entry.
-func (m *Member) openTokenFile(fs disk.FS, hadData bool) {
+func (m *Member) openTokenFile(fs disk.FS) {
 	simple, ok := m.auth.tokens.(*token.Simple)
 	if !ok {
 		return
@@ -88,12 +85,8 @@ func (m *Member) openTokenFile(fs disk.FS, hadData bool) {
 	stored := m.replica.Core.Status()
 	m.auth.file = &tokenFile{fs: fs, name: filepath.Join(m.set.MemberDir, tokenFileName), incarnation: stored.Incarnation, tokens: simple}
 	m.auth.file.boot = m.replica.Recovered().Boot
-	var last uint64
-	if hadData {
-		last = uint64(stored.Last)
-	}
-	switch err := m.auth.file.load(last); {
-	case errors.Is(err, recovery.ErrDamagedNote): // that error advises a removal, which would revive expired tokens
+	switch err := m.auth.file.load(); {
+	case errors.Is(err, recovery.ErrDamagedNote): // that error advises a removal, which is needless
 		m.log.Warn("the record of login tokens is damaged and will be replaced; clients may have to log in again", "file", m.auth.file.name)
 	case err != nil:
 		m.log.Warn("cannot read the record of login tokens; clients may have to log in again", "error", err.Error())

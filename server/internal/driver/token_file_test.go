@@ -16,23 +16,27 @@ func newTokenFile(fs disk.FS) *tokenFile {
 	return &tokenFile{fs: fs, name: "/" + tokenFileName, incarnation: 1, tokens: token.NewSimple(time.Hour)}
 }
 
-// replayLogin starts from a log with one login from 1970, and reports whether its token is live.
-func replayLogin(f *tokenFile) (live bool, err error) {
-	err = f.load(9)
-	f.tokens.Assigned(state.Token{Text: strings.Repeat("a", 31) + ".5"})
+// oldLogin is a token from 1970.
+var oldLogin = strings.Repeat("a", 31) + ".5"
+
+// replayLogin starts from a log with one login, and reports whether its token is live.
+func replayLogin(f *tokenFile, text string) (live bool, err error) {
+	err = f.load()
+	f.tokens.Assigned(state.Token{Text: text})
 	f.tokens.EndReplay()
 	return f.tokens.Len() == 1, err
 }
 
+// No state of the file revives an old login. A recent login is live, unless the file shows that it has ended.
 func TestTokenFileAtStart(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before        func(*tokenFile) error
 		live, damaged bool
 	}{
-		"data of an older release": {before: func(*tokenFile) error { return nil }, live: true},
-		"expired":                  {before: func(f *tokenFile) error { return f.save(9) }},
-		"interrupted join": {before: func(f *tokenFile) error {
-			if err := f.load(0); err != nil {
+		"no file": {before: func(*tokenFile) error { return nil }, live: true},
+		"expired": {before: func(f *tokenFile) error { return f.save(9) }},
+		"interrupted join": {live: true, before: func(f *tokenFile) error {
+			if err := f.load(); err != nil {
 				return err
 			}
 			return f.markStart()
@@ -41,7 +45,7 @@ func TestTokenFileAtStart(t *testing.T) {
 			f.incarnation++
 			return f.save(9)
 		}},
-		"empty file": {damaged: true, before: func(f *tokenFile) error {
+		"empty file": {live: true, damaged: true, before: func(f *tokenFile) error {
 			_, err := f.fs.Create(f.name)
 			return err
 		}},
@@ -50,7 +54,11 @@ func TestTokenFileAtStart(t *testing.T) {
 		if err := tt.before(newTokenFile(fs)); err != nil {
 			t.Fatal(err)
 		}
-		if live, err := replayLogin(newTokenFile(fs)); live != tt.live || (err != nil) != tt.damaged {
+		if live, _ := replayLogin(newTokenFile(fs), oldLogin); live {
+			t.Errorf("%s: the old login is live", name)
+		}
+		recent := token.NewSimple(time.Hour).Prefix() + ".5"
+		if live, err := replayLogin(newTokenFile(fs), recent); live != tt.live || (err != nil) != tt.damaged {
 			t.Errorf("%s: live is %t, with error %v; want %t", name, live, err, tt.live)
 		}
 	}
@@ -65,7 +73,7 @@ func TestStartWithoutServiceRevivesNoToken(t *testing.T) {
 	for _, boot := range []uint64{1, 2, 3, 5} {
 		f := newTokenFile(fs)
 		f.boot = boot
-		if live, err := replayLogin(f); err != nil || live {
+		if live, err := replayLogin(f, oldLogin); err != nil || live {
 			t.Errorf("boot %d: live is %t, with error %v", boot, live, err)
 		}
 		if err := f.markStart(); err != nil {
@@ -87,7 +95,7 @@ func TestTokenFileSurvivesPowerLoss(t *testing.T) {
 		done = f.save(9) == nil
 		for seed := range uint64(8) {
 			next := newTokenFile(fs.Crash(rand.New(rand.NewPCG(seed, uint64(k))), disk.CrashOptions{}))
-			err := next.load(9)
+			err := next.load()
 			next.tokens.Assigned(state.Token{Text: "abc.5"})
 			next.tokens.Assigned(state.Token{Text: "expired.6"})
 			if err != nil || next.tokens.Len() != 1 {

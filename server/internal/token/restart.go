@@ -10,7 +10,7 @@ import (
 )
 
 // Record lists a member's live tokens for its next start. A Record holds no credential: a token is valid only if its
-// login is also applied from the log. The zero Record describes a member that has never served.
+// login is also applied from the log. With the zero Record, only the tokens' dates count.
 type Record struct {
 	// Time is the system time of the record.
 	Time time.Time `json:"time"`
@@ -50,19 +50,17 @@ func (s *Simple) Record(applied uint64) Record {
 
 // replay holds the evidence for the age of the logins that a member applies before it serves.
 type replay struct {
-	recorded   time.Time // Record.Time, but not in the future; zero without a record
-	applied    uint64
-	unrecorded uint64
-	remaining  map[int64]time.Duration // by hash, as of recorded
+	recorded  time.Time // Record.Time, but not in the future; zero without a record
+	applied   uint64
+	remaining map[int64]time.Duration // by hash, as of recorded
 }
 
 // BeginReplay declares that the logins until [Simple.EndReplay] may be old, so that their tokens get only the time
-// that they have left. r is the member's last record. For a member that has served without keeping a record,
-// unrecorded is the last index of its log, and otherwise 0. Logins up to that index get the full TTL.
-func (s *Simple) BeginReplay(r Record, unrecorded uint64) {
+// that they have left. r is the member's last record, or the zero Record.
+func (s *Simple) BeginReplay(r Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.replay = &replay{recorded: r.Time, applied: r.Applied, unrecorded: unrecorded, remaining: map[int64]time.Duration{}}
+	s.replay = &replay{recorded: r.Time, applied: r.Applied, remaining: map[int64]time.Duration{}}
 	if now := s.now(); r.Time.After(now) {
 		s.replay.recorded = now
 	}
@@ -91,13 +89,13 @@ func (r *replay) lastUse(k *storedToken, now time.Time, ttl time.Duration) (time
 	switch {
 	case listed:
 		return r.recorded.Add(min(remaining, ttl) - ttl), true
-	case index <= r.unrecorded:
+	case index == 0:
 		return now, true
 	case index <= r.applied:
 		return time.Time{}, false
 	case !dated: // issued by an older release, perhaps a moment ago
 		return now, true
-	case date.Before(r.recorded): // the login arrived after the record, so the issuer's clock may be behind
+	case r.applied > 0 && date.Before(r.recorded): // the login arrived after the record, so the issuer's clock may be behind
 		return r.recorded, true
 	}
 	return date, true

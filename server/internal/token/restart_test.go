@@ -34,7 +34,7 @@ func TestRestartsMatchUninterruptedKeeper(t *testing.T) {
 				}
 			case s == nil && action < 4:
 				s = simpleAt(c, ttl)
-				replayAll(s, record, 0, log...)
+				replayAll(s, record, log...)
 			case s == nil:
 			case action == 2:
 				if !crashes || random.IntN(2) == 0 {
@@ -53,8 +53,8 @@ func TestRestartsMatchUninterruptedKeeper(t *testing.T) {
 	}
 }
 
-func replayAll(s *Simple, r Record, unrecorded uint64, log ...state.Token) {
-	s.BeginReplay(r, unrecorded)
+func replayAll(s *Simple, r Record, log ...state.Token) {
+	s.BeginReplay(r)
 	for _, login := range log {
 		s.Assigned(login)
 	}
@@ -74,30 +74,28 @@ func TestTimeLeftAfterReplay(t *testing.T) {
 		return Record{Time: at(second), Applied: 7, Tokens: [][2]int64{{hash(undated), left * 1000}}}
 	}
 	for name, tt := range map[string]struct {
-		text       string
-		record     Record
-		unrecorded uint64
-		left       int64 // seconds
+		text   string
+		record Record
+		left   int64 // seconds
 	}{
-		"join, recent login":             {dated(-30), Record{}, 0, 70},
-		"join, issued by 0.9":            {oneDot, Record{}, 0, 70},
-		"expired, issued by 0.9":         {oneDot, Record{Time: at(-10), Applied: 7}, 0, 0},
-		"join, old login":                {dated(-101), Record{}, 0, 0},
-		"join, older issuer":             {undated, Record{}, 0, ttl},
-		"join, issuer's clock ahead":     {dated(5000), Record{}, 0, ttl},
-		"restart, issuer's clock behind": {dated(-5000), Record{Time: at(-10), Applied: 6}, 0, 90},
-		"restart, older issuer":          {undated, Record{Time: at(-10), Applied: 6}, 0, ttl},
-		"expired, older issuer":          {undated, Record{Time: at(-10), Applied: 7}, 0, 0},
-		"expired, clock set back":        {dated(4000), Record{Time: at(5000), Applied: 7}, 0, 0},
-		"live, clock set back":           {undated, listed(5000, 20), 0, 20},
-		"live, TTL lowered":              {undated, listed(-10, 5000), 0, 90},
-		"upgrade, login in the WAL":      {dated(-5000), Record{}, 7, ttl},
-		"upgrade, missed old login":      {dated(-5000), Record{}, 6, 0},
-		"upgrade, older issuer":          {undated, Record{}, 6, ttl},
-		"login outside the log":          {random + ".0", Record{Time: at(-10), Applied: 7}, 0, ttl},
+		"join, recent login":             {dated(-30), Record{}, 70},
+		"join, issued by 0.9":            {oneDot, Record{}, 70},
+		"expired, issued by 0.9":         {oneDot, Record{Time: at(-10), Applied: 7}, 0},
+		"join, old login":                {dated(-101), Record{}, 0},
+		"join, older issuer":             {undated, Record{}, ttl},
+		"join, issuer's clock ahead":     {dated(5000), Record{}, ttl},
+		"restart, issuer's clock behind": {dated(-5000), Record{Time: at(-10), Applied: 6}, 90},
+		"restart, older issuer":          {undated, Record{Time: at(-10), Applied: 6}, ttl},
+		"expired, older issuer":          {undated, Record{Time: at(-10), Applied: 7}, 0},
+		"expired, clock set back":        {dated(4000), Record{Time: at(5000), Applied: 7}, 0},
+		"live, clock set back":           {undated, listed(5000, 20), 20},
+		"live, TTL lowered":              {undated, listed(-10, 5000), 90},
+		"rejoin, recent login":           {dated(-30), Record{Time: at(-10)}, 70},
+		"rejoin, old login":              {dated(-5000), Record{Time: at(-10)}, 0},
+		"login outside the log":          {random + ".0", Record{Time: at(-10), Applied: 7}, ttl},
 	} {
 		s := simpleAt(&clock{at(0)}, ttl*time.Second)
-		replayAll(s, tt.record, tt.unrecorded, assigned(users, "bob", tt.text))
+		replayAll(s, tt.record, assigned(users, "bob", tt.text))
 		var left int64
 		for _, live := range s.Record(7).Tokens {
 			left = live[1] / 1000
