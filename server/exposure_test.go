@@ -105,3 +105,12 @@ func TestDebugPagesHidePasswords(t *testing.T) {
 		}
 	}
 }
+
+func TestDebugVarsHideArgumentsByDefault(t *testing.T) {
+	defer func(args []string) { os.Args = args }(os.Args)
+	os.Args = []string{"application", "--database=postgres://app:hunter2@db"}
+	c := newCluster(t, 1)
+	if page, err := get(nil, c.configs[0].ListenClientURLs+"/debug/vars"); !strings.Contains(page, "application") || strings.Contains(page, "hunter2") {
+		t.Errorf("%.200q, %v", page, err)
+	}
+}

@@ -18,13 +18,23 @@ import (
 // --enable-pprof, and both profiles and request traces at log level debug.
 func (f *Front) handleDebug(mux *http.ServeMux) {
 	mux.HandleFunc("/debug/vars", f.serveVars)
-	debug := f.set.LogLevel == "debug"
-	if debug {
+	if f.set.LogLevel == "debug" {
 		handleTraces(mux)
 	}
-	if debug || f.set.EnablePprof {
+	if f.servesProfiles() {
 		profiling.Handle(mux)
 	}
+}
+
+func (f *Front) servesProfiles() bool { return f.set.LogLevel == "debug" || f.set.EnablePprof }
+
+// commandLine returns the arguments only if the profiles show them too. The page needs no login, and a program that
+// embeds a member can have secrets under any flag.
+func (f *Front) commandLine() []string {
+	if f.servesProfiles() {
+		return profiling.WithoutSecrets(os.Args)
+	}
+	return os.Args[:min(len(os.Args), 1)]
 }
 
 // serveVars serves the variables that etcd publishes. It does not use package expvar, whose variables are global,
@@ -41,7 +51,7 @@ func (f *Front) serveVars(w http.ResponseWriter, r *http.Request) {
 		Descriptors uint64           `json:"file_descriptor_limit"`
 		Memory      runtime.MemStats `json:"memstats"`
 		Raft        raftVars         `json:"raft.status"`
-	}{profiling.WithoutSecrets(os.Args), limit, memory, newRaftVars(f.member.Status().Raft)}, "", "")
+	}{f.commandLine(), limit, memory, newRaftVars(f.member.Status().Raft)}, "", "")
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
