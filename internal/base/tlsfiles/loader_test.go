@@ -87,6 +87,21 @@ func TestDamagedBlockIsAWarning(t *testing.T) {
 	}
 }
 
+func TestDamagedListUndoesNoRevocation(t *testing.T) {
+	f := someFiles(t)
+	empty, revoking := fixture(t, "empty.crl"), fixture(t, "v2.crl")
+	write(t, f.CRL, empty+revoking)
+	l, _ := load(t, f)
+	write(t, f.CRL, empty+revoking[:100])
+	if s := l.Current(); !s.Revoked.Has(s.Pair.Leaf) || len(s.Warnings) != 1 {
+		t.Errorf("with a list that is cut off: %+v", s)
+	}
+	write(t, f.CRL, empty)
+	if s := l.Current(); s.Revoked.Has(s.Pair.Leaf) {
+		t.Error("an intact file doesn't replace the revocations")
+	}
+}
+
 func TestInvalidCAAmongValidCAs(t *testing.T) {
 	ca := fixture(t, "ca.crt")
 	for _, c := range []struct {
