@@ -62,8 +62,8 @@ func (ck *nodeChecker) deferralMax() int64 {
 
 // sparesMax returns a bound on the number of the member's spares, the WAL segment files kept for reuse. The member
 // may keep as many as fit in half of its disk budget, or wal.SparesDefault if that is more. A member with a volume and
-// no budget may keep the segments of one snapshot interval, with a margin. Recovery may add one
-// more. After a disk error there is no bound, because a failed removal leaves a file behind until the next start.
+// no budget may keep the segments of one snapshot interval, which can be as large as a snapshot, with a margin. Recovery may
+// add one more. After a disk error there is no bound, because a failed removal leaves a file behind until the next start.
 func (ck *nodeChecker) sparesMax() int {
 	if ck.n.disk.errors > 0 {
 		return math.MaxInt
@@ -71,7 +71,7 @@ func (ck *nodeChecker) sparesMax() int {
 	k := ck.n.w.plan.Replica
 	bytes := k.DiskBudgetBytes / 2
 	if bytes == 0 && ck.n.disk.volume.ever {
-		bytes = max(k.SnapshotLogBytesMin, 256<<10)*9/8 + 2*k.SegmentBytes
+		bytes = max(k.SnapshotLogBytesMin, 256<<10, ck.n.files().largest)*9/8 + 2*k.SegmentBytes
 	}
 	return max(int(bytes/k.SegmentBytes), wal.SparesDefault) + 1
 }

@@ -91,6 +91,7 @@ func (n *Node) reportDiskSpace() {
 type fileUse struct {
 	own      int64 // the size of all those files
 	older    int64 // the size of the snapshots but the newest
+	largest  int64 // the size of the largest snapshot
 	segments int
 }
 
@@ -116,6 +117,7 @@ func (n *Node) files() (use fileUse) {
 			case ".snap":
 				use.older += newest
 				newest = size
+				use.largest = max(use.largest, size)
 			}
 		}
 	}
