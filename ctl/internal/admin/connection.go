@@ -17,8 +17,8 @@ var advisedCommands = []string{
 }
 
 // withConnection adds the connection flags of cmd to the advisedCommands, and to any further commands, in a next step.
-// Without those flags, a pasted command would compact the default cluster, or remove a member of that cluster. The
-// console has no cmd.
+// Without those flags, a pasted command would compact the default cluster, or remove a member of that cluster. A nil
+// cmd adds nothing.
 func withConnection(cmd *cobra.Command, f *conn.Flags, next string, further ...string) string {
 	if cmd == nil {
 		return next

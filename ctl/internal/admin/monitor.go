@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -15,9 +16,10 @@ import (
 // it keeps working when the given endpoints fail. It is not safe for concurrent use.
 type Monitor struct{ view statusView }
 
-// NewMonitor returns a monitor that connects on its first survey. config comes from flags.Config.
-func NewMonitor(flags *conn.ClientFlags, config clientv3.Config) *Monitor {
-	return &Monitor{statusView{flags: flags, config: config}}
+// NewMonitor returns a monitor that connects on its first survey. config comes from flags.Config. The next steps repeat
+// the connection flags of cmd, unless cmd is nil.
+func NewMonitor(cmd *cobra.Command, flags *conn.ClientFlags, config clientv3.Config) *Monitor {
+	return &Monitor{statusView{cmd: cmd, flags: flags, config: config}}
 }
 
 // Overview is the result of one survey.
@@ -56,6 +58,9 @@ type LinkOverview struct {
 func (m *Monitor) Survey(ctx context.Context) Overview {
 	rows, err := m.view.collect(ctx)
 	o := Overview{Findings: append(findingsOf(rows), notesOf(rows)...), Events: eventsOf(rows)}
+	for i, f := range o.Findings {
+		o.Findings[i].Next = withConnection(m.view.cmd, &m.view.flags.Flags, f.Next)
+	}
 	if rejected, ok := errors.AsType[*conn.LoginError](err); ok {
 		o.Login, err = rejected.Error(), verdict(rows)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
@@ -49,14 +50,14 @@ const (
 	reconnectMax   = 2 * time.Second  // gRPC's default is two minutes
 )
 
-func newCluster(lifetime context.Context, flags *conn.ClientFlags, config clientv3.Config, log io.Writer) *cluster {
+func newCluster(lifetime context.Context, cmd *cobra.Command, flags *conn.ClientFlags, config clientv3.Config, log io.Writer) *cluster {
 	retry := backoff.DefaultConfig
 	retry.BaseDelay, retry.MaxDelay = reconnectMax/10, reconnectMax
 	config.DialOptions = append(config.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 20 * time.Second}))
 	config.DialOptions = append(config.DialOptions, grpc.WithUserAgent(userAgent))
 	config.MaxCallSendMsgSize = requestBytesMax // only the server's limit applies
 	return &cluster{lifetime: lifetime, flags: flags, config: config, user: userOf(config), outages: conn.NewOutageLog(log),
-		turn: make(chan struct{}, 1), monitor: admin.NewMonitor(flags, config)}
+		turn: make(chan struct{}, 1), monitor: admin.NewMonitor(cmd, flags, config)}
 }
 
 // open returns the connection and the user's permissions.

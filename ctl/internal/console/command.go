@@ -70,7 +70,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	}
 	ctx, stop := cli.UntilSignal(cli.CommandContext(cmd))
 	defer stop()
-	s := newServer(newCluster(ctx, &o.ClientFlags, config, cmd.ErrOrStderr()), rand.Text(), o.readOnly)
+	s := newServer(newCluster(ctx, cmd, &o.ClientFlags, config, cmd.ErrOrStderr()), rand.Text(), o.readOnly)
 	defer s.cluster.close()
 	err = s.cluster.check(ctx)
 	if ctx.Err() != nil {

@@ -40,7 +40,7 @@ func startConsole(t testing.TB, readOnly bool, endpoint string, args ...string) 
 	must(t, cmd.ParseFlags(append(args, "--endpoints", endpoint, "--timeout", "1m")))
 	config, err := flags.Config(t.Context())
 	must(t, err)
-	s := newServer(newCluster(t.Context(), &flags, config, io.Discard), testToken, readOnly)
+	s := newServer(newCluster(t.Context(), nil, &flags, config, io.Discard), testToken, readOnly)
 	t.Cleanup(s.cluster.close)
 	return s
 }
