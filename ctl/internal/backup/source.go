@@ -69,6 +69,9 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 			return savedSnapshot{}, s.failure()
 		}
 		got, err := c.export(path+partSuffix, f.Timeout)
+		if err == nil && !c.current && choose(s.usable()).current {
+			continue // another endpoint may send the confirmed data
+		}
 		if err == nil {
 			saved := s.describe(c, got)
 			err = saved.publish(path)

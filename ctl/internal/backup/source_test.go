@@ -132,6 +132,7 @@ func TestChoiceOfSource(t *testing.T) {
 		{"Ax4:quorum,fails Ax5:quorum", 1, nil},
 		{"Ax5:quorum,fails Ax2", -1, nil},
 		{"Ax5:quorum,first-lags", 0, nil},
+		{"Ax4:quorum,always-lags Ax5:quorum", 1, nil},
 		{"Ax3", 0, []string{stale}},
 		{"Ax2:memory Ax5 Ax3", 1, []string{stale}},
 		{"Ax3 Ax5:memory", 1, []string{stale}},
