@@ -62,3 +62,11 @@ func TestRestrictionsNeedACA(t *testing.T) {
 		}
 	}
 }
+
+// No CA has signed an automatic certificate, so a CA file is no remedy.
+func TestAutomaticCertificatesCannotBeRequired(t *testing.T) {
+	set := &Settings{Config: Config{PeerTLS: TLS{Auto: true, ClientCertAuth: true}}, ListenPeer: []*url.URL{{Scheme: "https", Host: "192.0.2.1:1"}}}
+	if err := set.parseTLS(); err == nil || !strings.HasSuffix(err.Error(), "remove that option") {
+		t.Errorf("error %v", err)
+	}
+}

@@ -57,6 +57,8 @@ func (t *TLS) checkTrust(prefix string, listen []*url.URL) error {
 	switch {
 	case t.TrustedCAFile != "" || firstTLS(listen) == nil:
 		return nil
+	case t.ClientCertAuth && !listed && t.CertFile == "":
+		return fmt.Errorf("%sclient-cert-auth can't verify automatic certificates, but would admit those of the system's CAs: remove that option", prefix)
 	case t.ClientCertAuth && !listed:
 		return fmt.Errorf("%sclient-cert-auth would admit a certificate from any of the system's CAs: set %[1]strusted-ca-file", prefix)
 	case listed && !t.ClientCertAuth:
