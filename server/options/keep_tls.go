@@ -1,32 +1,38 @@
 package options
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 )
 
+// These options ask for TLS at the client port and at the peer port.
+var (
+	clientSecurity = []string{"client-cert-auth", "trusted-ca-file", "cert-file", "auto-tls"}
+	peerSecurity   = []string{"peer-client-cert-auth", "peer-trusted-ca-file", "peer-cert-file", "peer-auto-tls"}
+)
+
 // keepTLS refuses variables that would remove TLS or client authentication that the file demands. Images and service
 // units set variables that the file's author never sees. A flag is deliberate, and may override anything.
-// An image's default must not defeat the TLS settings of flags and variables either.
 func (s *Set) keepTLS() error {
-	client := []string{"client-cert-auth", "trusted-ca-file", "cert-file", "auto-tls"}
-	peer := []string{"peer-client-cert-auth", "peer-trusted-ca-file", "peer-cert-file", "peer-auto-tls"}
-	defaults := errors.Join(s.checkDefaultURLs("listen-client-urls", client), s.checkDefaultURLs("listen-peer-urls", peer))
 	file := s.fileAlone
 	if file == nil {
-		return defaults
+		return nil
 	}
-	variables := errors.Join(
-		s.keepEncrypted(file, []string{"listen-client-urls", "listen-client-http-urls"}, client),
-		s.keepEncrypted(file, []string{"listen-peer-urls"}, peer),
+	return errors.Join(
+		s.keepEncrypted(file, []string{"listen-client-urls", "listen-client-http-urls"}, clientSecurity),
+		s.keepEncrypted(file, []string{"listen-peer-urls"}, peerSecurity),
 		s.keepEncrypted(file, []string{"listen-metrics-urls"}, nil),
 		s.keepEnabled(file, "client-cert-auth"),
 		s.keepEnabled(file, "peer-client-cert-auth"),
 	)
-	return cmp.Or(variables, defaults)
+}
+
+// CheckListeners refuses an image's default URLs if they would defeat the TLS settings of flags or variables. Call it
+// after Parse, and only before serving: another command in the container has the member's variables, but not its flags.
+func (s *Set) CheckListeners() error {
+	return errors.Join(s.checkDefaultURLs("listen-client-urls", clientSecurity), s.checkDefaultURLs("listen-peer-urls", peerSecurity))
 }
 
 // checkDefaultURLs refuses a plaintext URL from a HOLDFAST_DEFAULT_ variable if one of the security options is set.

@@ -53,14 +53,21 @@ func TestImageDefaultsCannotRemoveTLS(t *testing.T) {
 		{args: "--client-cert-auth=false --cert-file="},
 	} {
 		environ := imageVariables(t) + " " + c.environ
-		_, err := parse(t, c.args, environ, c.file)
+		check := func(args string) error {
+			set, err := parse(t, strings.TrimSpace(args), environ, c.file)
+			if err != nil { // restore and doctor must work in the container
+				t.Fatalf("%+v: %v", c, err)
+			}
+			return set.CheckListeners()
+		}
+		err := check(c.args)
 		switch {
 		case c.refused == "" && err == nil:
 		case c.refused == "" || err == nil || !strings.Contains(err.Error(), "give --"+c.refused):
 			t.Errorf("%+v: error %v", c, err)
 		default:
 			advised := regexp.MustCompile(`pass (--\S+)`).FindStringSubmatch(err.Error())[1]
-			if _, err := parse(t, strings.TrimSpace(c.args+" "+advised), environ, c.file); err != nil {
+			if err := check(c.args + " " + advised); err != nil {
 				t.Errorf("%+v with %s: %v", c, advised, err)
 			}
 		}

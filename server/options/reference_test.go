@@ -21,7 +21,7 @@ file's key is the flag's name unless the table gives another key; a dot in a key
 ~holdfast config show --origin~ prints the effective configuration and the source of each value.
 
 A variable with the prefix ~HOLDFAST_DEFAULT_~, such as ~HOLDFAST_DEFAULT_ETCD_DATA_DIR~, replaces a default, so the file
-overrides it. The container image sets such variables.
+overrides it. The container image sets such variables. A member with TLS settings refuses a plaintext listen URL from such a variable.
 
 A variable can't remove security that the file demands; only a flag can. The start is refused if a variable turns off the file's
 ~client-cert-auth~, or adds a plaintext URL to listeners for which the file has TLS URLs, or TLS settings and no URL.

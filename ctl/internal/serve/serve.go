@@ -75,6 +75,9 @@ func newServe() *cobra.Command {
 			NameRelease(cmd)
 			return nil
 		}
+		if err := set.CheckListeners(); err != nil {
+			return err
+		}
 		return serve(set)
 	}
 	return cmd
