@@ -194,7 +194,7 @@ func (c *consoleTest) clusterView() {
 	c.shows("#cluster", "1 of 3 members can't serve clients", "2 of 3", "of the 2.0 GiB quota", "Alarms none")
 	c.holds("#members", `/(leader|follower)\s+ok\s+\d+\s+\d+\s+0\s+[\d.]+ (Ki)?B of/.test(e.innerText)`)
 	consoleAwait(c.t, func() string {
-		status, _ := exec.Command(c.cluster.holdfast, append([]string{"status"}, c.cluster.flags...)...).Output() // a member is down
+		status, _ := exec.Command(c.cluster.holdfast, append([]string{"status", "--user", "alice:secret"}, c.cluster.flags...)...).Output() // a member is down
 		shown := c.eval(".finding", `e && e.children[0].textContent + ": " + e.children[1].textContent + "\n  → " + e.children[2].lastChild.textContent`)
 		if !strings.HasPrefix(shown, c.killed.Name+" is away") || !strings.Contains(string(status), shown) {
 			return fmt.Sprintf("the page shows\n%s\nbut holdfast status prints\n%s", shown, status)
