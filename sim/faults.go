@@ -280,8 +280,11 @@ func (f *faultPlanner) heal() {
 	}
 }
 
-// settled reports whether no member knows of a configuration that is not committed.
+// settled reports whether no member knows of a configuration that is not committed, and no forced start is pending.
 func (f *faultPlanner) settled() bool {
+	if slices.ContainsFunc(f.w.nodes, func(n *Node) bool { return n.force == forceAsked && !n.removed }) {
+		return false
+	}
 	last := f.w.oracle.configs[len(f.w.oracle.configs)-1]
 	for _, n := range f.w.live() {
 		if n.configAt.Index > last.index {
