@@ -67,6 +67,20 @@ func (a *administrator) next(c *client, ended *op) {
 	})
 }
 
+// keepAuthDisabled lets a stopped administrator disable authentication again. An Enable whose client has given up can
+// take effect after the last Disable, and would deny some watches for ever.
+func (l *workload) keepAuthDisabled() {
+	if !l.w.plan.Load.Users || !l.w.oracle.model.Auth.Now().Enabled() {
+		return
+	}
+	for _, c := range l.clients {
+		if _, ok := c.role.(*administrator); ok && c.busy == nil {
+			c.chooseNode()
+			c.send(&op{kind: opAuth, body: &auth.Disable{}})
+		}
+	}
+}
+
 // done reports whether a change has taken effect. "Already exists" means that an earlier attempt succeeded, and its
 // response was lost.
 func (a *administrator) done(err error) bool { return err == nil || alreadyThere(err) }

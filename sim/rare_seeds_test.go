@@ -23,6 +23,7 @@ func TestRareSeeds(t *testing.T) {
 		{"a disk is reverted to a copy that was taken while it was full", 6682071100},
 		{"a large snapshot on a roomy volume needs many spares", 412921198},
 		{"a full volume delays a forced start until the faults end", 718490196},
+		{"an abandoned request enables authentication after the faults", 718491265},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
