@@ -481,9 +481,11 @@ func (ck *nodeChecker) checkOnlyLastWriteLost() {
 // any refusal is allowed if either member's disk predates that cluster.
 func (ck *nodeChecker) checkRefusal(peer *Node, refusal *transport.Refusal) {
 	n := ck.n
+	_, listed := n.w.oracle.config.Find(peer.id)
 	switch {
 	case refusal.Code == transport.RefusedRemoved:
 		n.w.count.add("removed members refused")
+	case refusal.Code == transport.RefusedUnknownPeer && !listed: // a sole member has yet to replay the removal
 	case (len(peer.checker.disks.lost) > 0 || peer.checker.readmittedMeanwhile()) && refusal.Code == transport.RefusedIncarnation:
 		n.w.count.add("replaced disks refused")
 	case n.predatesForce() || peer.predatesForce():

@@ -174,6 +174,9 @@ func TestHistoryChecksReportPlantedErrors(t *testing.T) {
 		"a refusal for a conflict": {checkOneHistory, func(n *Node) {
 			n.checker.checkRefusal(n.w.node(2), &transport.Refusal{Code: transport.RefusedConflict})
 		}},
+		"a refusal of a member as unknown": {checkOneHistory, func(n *Node) {
+			n.checker.checkRefusal(n.w.node(2), &transport.Refusal{Code: transport.RefusedUnknownPeer})
+		}},
 		"a halted member": {checkOneHistory, func(n *Node) { n.checker.checkConflict(&raft.Event{Kind: raft.EventConflict}) }},
 		"a lineage that no operator asked for": {checkOneHistory, func(n *Node) {
 			n.w.oracle.checkLineage(n, &raft.Entry{Index: 99}, raft.Configuration{Lineage: raft.Lineage{ID: 7, Index: 99, Origin: raft.Forced}})

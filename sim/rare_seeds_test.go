@@ -24,6 +24,7 @@ func TestRareSeeds(t *testing.T) {
 		{"a large snapshot on a roomy volume needs many spares", 412921198},
 		{"a full volume delays a forced start until the faults end", 718490196},
 		{"an abandoned request enables authentication after the faults", 718491265},
+		{"a removed member dials a sole member that has just started", 718491645},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
