@@ -25,6 +25,7 @@ func TestRareSeeds(t *testing.T) {
 		{"a full volume delays a forced start until the faults end", 718490196},
 		{"an abandoned request enables authentication after the faults", 718491265},
 		{"a removed member dials a sole member that has just started", 718491645},
+		{"committed entries are applied only after a long write", 718492153},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
