@@ -42,6 +42,12 @@ var differences = []difference{{
 	`holdfast config show`, `^out cors: "\*"`, `^out cors: ""`,
 	"With the old default, any web page could read and delete the keys.",
 }, {
+	`holdfast config show`, `^out nospace-auto-disarm-percent: 0.*`, `^out (nospace-auto-disarm-percent: 80|peer-admit: "").*`,
+	"With the old default, writes stayed blocked after a compaction had made room. No earlier script reads the new setting.",
+}, {
+	`holdfast du`, `holdfast compaction N$`, `holdfast compaction --keep N --endpoints \S+$`,
+	"Without the endpoints, the pasted command discarded the history of the default cluster.",
+}, {
 	`/wrapper-elsewhere/holdfast health$`, `^exit 0$`, `^exit 69$`,
 	"Like status, health checks every endpoint. The release passed for two clusters, so a rolling restart counted a stranger as healthy.",
 }, {
