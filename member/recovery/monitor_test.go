@@ -179,6 +179,20 @@ func TestStateHashesNeedProofOfOneHistory(t *testing.T) {
 	}
 }
 
+// A joining peer may have copied entries of another history. Its commit could make this member refuse every vote.
+func TestReportedCommitNeedsProofOfOneHistory(t *testing.T) {
+	m, self := running(t, foundedLog(7))
+	self.Raft.Commit, self.Raft.CommitTerm = 0, 0 // the first entry names this disk, but no commit contradicts the peer's
+	commit := raft.EntryID{Term: 1, Index: 1}
+	for lineage, want := range map[uint64]raft.EntryID{7: commit, 8: {}} {
+		history := History{Disk: Disk{2, 999}, Lineage: lineage, Commit: commit}
+		refusal, ev := m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, Incarnation: 999, History: history.Encode()})
+		if got := ev.(replica.PeerReportEvent).Report.Commit; refusal != nil || got != want {
+			t.Errorf("lineage %d: refusal %v, reported commit %v, want %v", lineage, refusal, got, want)
+		}
+	}
+}
+
 func TestMemberWithoutPeersAcceptsNoPeer(t *testing.T) {
 	config := raft.Configuration{Members: []raft.Member{{ID: 1, Incarnation: 1, Voter: true, Address: "http://n1"}}}
 	m, self := running(t, testLog{}.add(raft.Entry{Term: 1, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, config)}, 10))

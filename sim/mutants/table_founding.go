@@ -6,9 +6,7 @@ var foundingMutants = []mutant{
 	{id: "167b", name: "the first leader accepts writes before the lineage is committed", edits: []edit{
 		{"raft/lineage.go", "return n.cfg.Lineages && (lineage.ID == 0 ||", "return false && (lineage.ID == 0 ||"},
 	}},
-	{id: "167c", name: "the first entry names no disk", edits: []edit{
-		{"raft/lineage.go", "next, _, _ := n.withKnownIncarnations()", "next := n.config().Clone()"},
-	}},
+	{id: "167c", name: "the first entry names no disk", edits: []edit{noFirstDisks}},
 	{id: "167d", name: "the lineage follows the first leader's no-op", edits: []edit{
 		{"raft/election.go", "	n.beginLineage()\n", ""},
 	}},

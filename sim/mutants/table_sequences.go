@@ -10,6 +10,7 @@ var (
 	noConflictHalt = edit{"raft/dispatch.go", "if n.haltOnConflict(m) {", "if false {"}
 	noLineageCheck = edit{"raft/dispatch.go", "if n.otherLineage(m) {", "if false {"}
 	noFounders     = edit{"raft/election.go", " && !n.lacksFounder(&n.ballot):", ":"}
+	noFirstDisks   = edit{"raft/lineage.go", "next, _, _ := n.withKnownIncarnations()", "next := n.config().Clone()"}
 )
 
 // sequenceMutants each take out the fix of a recovery fault. A named or a random sequence of operator actions must fail.
@@ -45,11 +46,11 @@ var sequenceMutants = []mutant{
 	{id: "143", name: "a member that was away refuses its vote to a member that has rejoined", edits: []edit{
 		{"raft/dispatch.go", " && !n.mayBeRebound(m):", ":"},
 	}, tests: sequenceTests, run: "TestNamed/^wedge$"},
-	{id: "144", name: "the last holder of writes follows a cluster that a wiped, late-starting initial member has forked", edits: []edit{noRelation, noConflictHalt, noLineageCheck},
+	{id: "144", name: "a wiped founder and a founder that starts late fork the cluster", edits: []edit{noFounders, noFirstDisks},
 		tests: sequenceTests, run: "TestNamed/^late-founder$"},
 	{id: "145", name: "an emptied initial member serves alongside the cluster that lists it", edits: []edit{
 		{"member/recovery/monitor.go", "r != Same && s.soleVoter() || ", ""},
-	}, tests: sequenceTests, run: "TestNamed/^founder-emptied$"},
+	}, tests: sequenceTests, run: "TestNamed/^founder-emptied-alone$"},
 	{id: "146a", name: "a leftover --force-new-cluster forces again", edits: []edit{
 		{"member/recovery/start.go", "set.Force && !s.leftoverForce", "set.Force"},
 	}, tests: sequenceTests, run: "TestNamed/^force-flag-left$"},
@@ -73,9 +74,9 @@ var sequenceMutants = []mutant{
 	{id: "148b", name: "a member waits forever for the repair of an entry that was never committed", edits: []edit{
 		{"member/recovery/repair.go", "r.mend.Overrule(committed)", "r.mend.Overrule(nil)"},
 	}, tests: sequenceTests, run: "TestNamed/^uncommitted$"},
-	{id: "149a", name: "a removed member of another history sets the vote floor", edits: []edit{
+	{id: "149a", name: "a peer of another history sets the vote floor", edits: []edit{
 		{"member/recovery/check_peer.go", "listed && own.newcomer()", "listed"},
-	}, tests: sequenceTests, run: "TestNamed/^removed-stranger$"},
+	}, tests: "./member/recovery", run: "TestReportedCommitNeedsProofOfOneHistory"},
 	{id: "149b", name: "empty disks bootstrap a cluster alongside a restored member", edits: []edit{noFounders},
 		tests: sequenceTests, run: "TestNamed/^restored-alone$"},
 	{id: "149c", name: "a sole voter ignores a quorum that lists it as a voter that has never served", edits: []edit{
@@ -83,14 +84,14 @@ var sequenceMutants = []mutant{
 	}, tests: "./member/recovery", run: "TestQuorumStopsOnlyTheSoleVoterThatItLists"},
 	{id: "149e", name: "a member refuses votes because of a history that it heard of but never joined", edits: []edit{
 		{"raft/peer_reports.go", " || w.provisional && n.joined()", ""},
-	}, tests: sequenceTests, run: "TestNamed/^reported-before-joining$"},
+	}, tests: sequenceTests, run: "TestNamed/^reported-before-lineage$"},
 	{id: "149f", name: "an empty member ignores its leader because of a report from a peer that has since been wiped", edits: []edit{
 		{"raft/peer_reports.go", "if n.founding() {", "if false {"},
 	}, tests: sequenceTests, run: "TestNamed/^reporter-wiped$"},
 	{id: "165", name: "a member on a reverted disk repeats its request IDs", edits: []edit{
 		{"member/replica/request_ids.go", "return nonce >> 9", "return 0"},
 		{"member/replica/request_ids.go", "return latest, later && ", "return latest, false && later && "},
-	}, tests: sequenceTests, run: "TestRandomReverts"},
+	}, tests: "./sim", run: "Scenarios/old-disk-request-ids"},
 	{id: "166", name: "a snapshot of an abandoned history counts as a snapshot of the WAL's history", edits: []edit{
 		{"member/internal/fork/fork.go", "if l.contradicts(meta) || l.otherLineage(meta) || l.BaseHasOtherLineage(meta) || l.baseContradicts(dir, meta) {", "if false {"},
 		{"member/replica/abandoned_snapshots.go", "if len(c.unconfirmed) == 0 {", "if true {"},
