@@ -270,7 +270,7 @@ var (
 	// ErrBadConfiguration is wrapped by every error that reports an invalid configuration.
 	ErrBadConfiguration = errors.New("raft: bad configuration")
 	// ErrLearnerNotCaughtUp means that a learner cannot be promoted, because it has less than 90%
-	// of the leader's log.
+	// of the leader's log, or lacks the entry that records its new disk.
 	ErrLearnerNotCaughtUp = errors.New("raft: learner is not in sync with the leader")
 )
 

@@ -214,8 +214,8 @@
 // Membership:
 //
 //   - Learners may remain learners indefinitely, and a learner is promoted only if it
-//     has 90% of the leader's log. A change that leaves the voters unchanged needs no
-//     joint configuration.
+//     has 90% of the leader's log, and any entry that records its new disk. A change that
+//     leaves the voters unchanged needs no joint configuration.
 //   - A leader starts no change before it has committed an entry in its term.
 //   - A removed member keeps receiving the log until it knows that its removal is
 //     committed, or for two election timeouts. Otherwise it could never learn that

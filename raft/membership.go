@@ -65,7 +65,8 @@ func (n *Node) configPending() bool {
 }
 
 // checkPromotions refuses to promote a learner that has less than 90% of the leader's durable log.
-// As a voter, that member could delay commits until it has caught up.
+// As a voter, that member could delay commits until it has caught up. A learner that lacks the record of its new disk
+// is refused too, because it would count toward the quorum, but refuse every vote (Node.ownIncarnationValid).
 func (n *Node) checkPromotions(now, next *Configuration) error {
 	for _, m := range next.Members {
 		was, ok := now.Find(m.ID)
@@ -73,7 +74,7 @@ func (n *Node) checkPromotions(now, next *Configuration) error {
 			continue
 		}
 		p := n.leaderState.find(m.ID)
-		if p == nil || p.match < n.writer.persisted-n.writer.persisted/10 {
+		if p == nil || p.match < n.writer.persisted-n.writer.persisted/10 || n.configs.listsFormerDisk(was, p.match) {
 			return ErrLearnerNotCaughtUp
 		}
 	}
