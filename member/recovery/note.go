@@ -60,7 +60,10 @@ func SaveNote(fs disk.FS, name string, v any) error {
 	if err = errors.Join(err, file.SyncData(), file.Close()); err != nil {
 		return err
 	}
-	return errors.Join(fs.Rename(temporary, name), fs.SyncDir(path.Dir(name)))
+	if err := fs.Rename(temporary, name); err != nil {
+		return err
+	}
+	return fs.SyncDir(path.Dir(name))
 }
 
 // DropNote durably removes a file that SaveNote has written. A missing file is not an error.
@@ -68,7 +71,10 @@ func DropNote(fs disk.FS, name string) error {
 	if found, err := hasFile(fs, path.Dir(name), path.Base(name)); err != nil || !found {
 		return err
 	}
-	return errors.Join(fs.Remove(name), fs.SyncDir(path.Dir(name)))
+	if err := fs.Remove(name); err != nil {
+		return err
+	}
+	return fs.SyncDir(path.Dir(name))
 }
 
 func hasFile(fs disk.FS, dir, name string) (bool, error) {
