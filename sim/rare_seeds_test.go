@@ -26,11 +26,27 @@ func TestRareSeeds(t *testing.T) {
 		{"an abandoned request enables authentication after the faults", 718491265},
 		{"a removed member dials a sole member that has just started", 718491645},
 		{"committed entries are applied only after a long write", 718492153},
+		{"an operator promotes a rejoining member before it knows its new disk", 945702636},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			if r := Run(Options{Seed: c.seed}); r.Failure != nil {
 				t.Errorf("seed %d: %v", c.seed, r.Failure)
+			}
+		})
+	}
+}
+
+func TestRareSeedsWithFaultsBySite(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a read error leads back to an older snapshot of bad memory": 446,
+		"a full disk hides the failed rename of a note":              901,
+		"a full disk hides the failed removal of a note":             1970,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if r := Run(Options{Seed: seed, Faults: []string{bySite}}); r.Failure != nil {
+				t.Errorf("seed %d: %v", seed, r.Failure)
 			}
 		})
 	}
