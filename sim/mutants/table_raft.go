@@ -191,7 +191,7 @@ var memberMutants = []mutant{
 		{"raft/configuration.go", "m.OldVoter, m.Voter, m.Leaving = m.Voter, false, true", "m.OldVoter, m.Voter, m.Leaving = m.Voter, m.Voter, false"},
 	}},
 	{id: "33", name: "a learner is promoted regardless of its lag", edits: []edit{
-		{"raft/membership.go", "if p == nil || p.match < n.writer.persisted-n.writer.persisted/10 {", "if p == nil {"},
+		{"raft/membership.go", " || p.match < n.writer.persisted-n.writer.persisted/10", ""},
 	}},
 	{id: "34a", name: "a snapshot carries the configuration that the member started with", edits: []edit{
 		{"member/replica/apply_actor.go", "	a.config = raft.ConfigAt{At: e.ID(), Config: config}\n", ""},
