@@ -364,6 +364,7 @@ func (f *faultPlanner) scatteredDamage() bool {
 			}
 			if f.w.perform(Action{Verb: "rot", Who: byID(n.id), Word: "payload", How: "bit", Count: int64(i), Scattered: true}) {
 				taken = append(taken, spots[i])
+				n.damage.stampLost = f.w.beginsTerm(spots[i])
 			}
 			break
 		}
@@ -398,6 +399,20 @@ func (dm *nodeDamage) payloads() (list []run, first raft.Index) {
 		list = append(list, run{r.Entries[0].ID.Index, r.Entries[len(r.Entries)-1].ID.Index})
 	}
 	return list, first
+}
+
+// beginsTerm reports whether a range of committed entries includes the first entry of a term.
+func (w *World) beginsTerm(r run) bool {
+	return r.first == 1 || w.oracle.log[r.first-2].term != w.oracle.log[r.last-1].term
+}
+
+// mustRejoin reports whether no peer may repair the damage. After the loss of a stamp, a repair needs an entry in common
+// with a peer, but all peers may have compacted their logs beyond this member's log.
+func (dm *nodeDamage) mustRejoin() bool {
+	overlaps := func(o *Node) bool {
+		return o != dm.n && (!o.up || raftOf(o.rep).Status().First <= dm.n.checker.shadow.last())
+	}
+	return dm.present && (!dm.scattered || dm.stampLost && !slices.ContainsFunc(dm.n.w.survivors(), overlaps))
 }
 
 // heldByAll reports whether an entry is committed, and durable on each of these members.

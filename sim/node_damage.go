@@ -15,6 +15,7 @@ type nodeDamage struct {
 	present    bool    // the disk has lost or corrupted data
 	ever       bool    // the disk was damaged at some time; harmless damage may remain
 	scattered  bool    // every damaged entry is intact on the other members' disks
+	stampLost  bool    // the scattered damage may include a term's first entry
 	rotten     *rotten // set if the disk's only damage is for the scrubber to find
 	repairedAt int64   // when a scrub last left the disk intact, µs
 
@@ -28,7 +29,7 @@ type nodeDamage struct {
 // then damage another disk.
 func (dm *nodeDamage) markRepaired() {
 	n := dm.n
-	dm.scattered, dm.rotten = false, nil
+	dm.scattered, dm.stampLost, dm.rotten = false, false, nil
 	dm.present = dm.memory != memorySound ||
 		n.checker.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
 }

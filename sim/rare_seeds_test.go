@@ -27,6 +27,7 @@ func TestRareSeeds(t *testing.T) {
 		{"a removed member dials a sole member that has just started", 718491645},
 		{"committed entries are applied only after a long write", 718492153},
 		{"an operator promotes a rejoining member before it knows its new disk", 945702636},
+		{"a member that may not rejoin loses a stamp, and its peers compact", 439650325},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
