@@ -52,11 +52,11 @@ func (s *configStack) containsMember(id NodeID, commit Index) bool {
 	})
 }
 
-// listsFormerDisk reports whether the configuration in effect at index i, or any later configuration, lists the member
-// with another disk than m's.
-func (s *configStack) listsFormerDisk(m Member, i Index) bool {
+// mayListFormerDisk reports whether the configuration in effect at index i, or any later configuration, lists the member
+// with another disk than m's. The result is also true if a compaction has discarded the configuration at i.
+func (s *configStack) mayListFormerDisk(m Member, i Index) bool {
 	first := s.at(i).At.Index
-	return slices.ContainsFunc(s.stack, func(c ConfigAt) bool {
+	return first > i || slices.ContainsFunc(s.stack, func(c ConfigAt) bool {
 		listed, _ := c.Config.Find(m.ID)
 		return c.At.Index >= first && listed.Incarnation != 0 && listed.Incarnation != m.Incarnation
 	})

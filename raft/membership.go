@@ -74,7 +74,7 @@ func (n *Node) checkPromotions(now, next *Configuration) error {
 			continue
 		}
 		p := n.leaderState.find(m.ID)
-		if p == nil || p.match < n.writer.persisted-n.writer.persisted/10 || n.configs.listsFormerDisk(was, p.match) {
+		if p == nil || p.match < n.writer.persisted-n.writer.persisted/10 || n.configs.mayListFormerDisk(was, p.match) {
 			return ErrLearnerNotCaughtUp
 		}
 	}
