@@ -68,8 +68,9 @@ func saveNewest(ctx context.Context, f *conn.Flags, config clientv3.Config, path
 		if c == nil || failed != nil && !c.current && !c.reaches(failed.source) {
 			return savedSnapshot{}, s.failure()
 		}
+		confirmed := c.current
 		got, err := c.export(path+partSuffix, f.Timeout)
-		if err == nil && !c.current && choose(s.usable()).current {
+		if err == nil && confirmed && !c.current && s.awaitCurrent(o.rescue) {
 			continue // another endpoint may send the confirmed data
 		}
 		if err == nil {

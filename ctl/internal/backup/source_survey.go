@@ -138,6 +138,12 @@ func (s *survey) await(settle bool) {
 	}
 }
 
+// awaitCurrent is await, and reports whether a usable candidate is current.
+func (s *survey) awaitCurrent(settle bool) bool {
+	s.await(settle)
+	return slices.ContainsFunc(s.usable(), func(c *candidate) bool { return c.current })
+}
+
 // decided reports whether no pending candidate can change the choice.
 func (s *survey) decided() bool {
 	for _, c := range s.candidates {
