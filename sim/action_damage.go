@@ -84,6 +84,10 @@ func doRot(w *World, a *Action) bool {
 	if a.Word == "payload" {
 		w.observer.corrupting(n, int(pick))
 	}
+	if a.Word == "payload" && a.Scattered {
+		ranges, _ := n.damage.payloads()
+		n.damage.stampLost = w.beginsTerm(ranges[pick])
+	}
 	if n.damage.rot(s, a.How) != nil {
 		return false
 	}

@@ -364,7 +364,6 @@ func (f *faultPlanner) scatteredDamage() bool {
 			}
 			if f.w.perform(Action{Verb: "rot", Who: byID(n.id), Word: "payload", How: "bit", Count: int64(i), Scattered: true}) {
 				taken = append(taken, spots[i])
-				n.damage.stampLost = f.w.beginsTerm(spots[i])
 			}
 			break
 		}
@@ -401,8 +400,11 @@ func (dm *nodeDamage) payloads() (list []run, first raft.Index) {
 	return list, first
 }
 
-// beginsTerm reports whether a range of committed entries includes the first entry of a term.
+// beginsTerm reports whether a range of entries is committed, and includes the first entry of a term.
 func (w *World) beginsTerm(r run) bool {
+	if int(r.last) > len(w.oracle.log) {
+		return false
+	}
 	return r.first == 1 || w.oracle.log[r.first-2].term != w.oracle.log[r.last-1].term
 }
 
