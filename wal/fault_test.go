@@ -260,6 +260,36 @@ func TestSuperRepaired(t *testing.T) {
 	}
 }
 
+// TestTornSuperIsErasedFirst: the sectors of a torn version must be gone before Open changes a segment, because a second
+// torn write of that block could complete the version.
+func TestTornSuperIsErasedFirst(t *testing.T) {
+	d := newDriver(1)
+	o := testOptions(d.fs)
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	must(t, l.Close())
+	newest, _, _, _, err := loadSuper(d.fs, testDir)
+	must(t, err)
+	torn := int64(newest.version+1) % 2 * blockBytes
+	f, err := d.fs.Open(path.Join(testDir, superName))
+	must(t, err)
+	_, err = f.WriteAt([]byte("the first sector of a lost version"), torn)
+	must(t, errors.Join(err, f.SyncData(), f.Close()))
+
+	var overwritten, synced bool
+	d.fs.OnOp(func(op disk.Op, _ error) {
+		switch {
+		case path.Base(op.Name) == superName:
+			synced = synced || overwritten && op.Kind == disk.OpSync
+			overwritten = overwritten || op.Kind == disk.OpWrite && op.Offset == torn
+		case op.Kind == disk.OpWrite && !synced:
+			t.Errorf("operation %v precedes the erasure", op)
+		}
+	})
+	l, _ = mustOpen(t, o)
+	must(t, l.Close())
+}
+
 // TestFirstOpenInterruptedBetweenCopies: a block that was never written is not corrupt, and gets its copy.
 func TestFirstOpenInterruptedBetweenCopies(t *testing.T) {
 	d := newDriver(1)

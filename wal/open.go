@@ -177,13 +177,16 @@ func newLog(o Options, r *replay) *Log {
 }
 
 // openFiles opens the superblock file, rewrites any damaged or outdated copy of the newest superblock,
-// and opens the log's segments.
+// erases any torn copy of a later version, and opens the log's segments.
 func (l *Log) openFiles(r *replay) (err error) {
 	if l.superFile, err = l.o.FS.Open(path.Join(l.o.Dir, superName)); err != nil {
 		return fmt.Errorf("wal: %w", err)
 	}
 	if err := repairSuper(l.superFile, &l.super, append(r.badSuperBlocks, r.staleSuperBlocks...)...); err != nil {
 		return fmt.Errorf("wal: repair superblock: %w", err)
+	}
+	if err := eraseTornSuper(l.superFile, &l.super, r.badSuperBlocks); err != nil {
+		return fmt.Errorf("wal: erase torn superblock: %w", err)
 	}
 	return l.openSegments(r)
 }

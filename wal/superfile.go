@@ -152,6 +152,24 @@ func repairSuper(f vfs.File, s *superblock, blocks ...uint32) error {
 	return nil
 }
 
+// eraseTornSuper durably zeroes those of the given corrupt blocks that the version after s will overwrite. Call it before
+// the log changes. Such a block may hold the first sectors of a lost version. Another torn write could complete that
+// version, which would then contradict the changed log.
+func eraseTornSuper(f vfs.File, s *superblock, blocks []uint32) error {
+	for _, block := range blocks {
+		if uint64(block%2) == s.version%2 {
+			continue
+		}
+		if _, err := f.WriteAt(make([]byte, blockBytes), int64(block)*blockBytes); err != nil {
+			return err
+		}
+		if err := syncSuper(f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // createSuper creates the superblock file atomically: it writes and syncs a temporary file, and then renames
 // it.
 func createSuper(fs vfs.FS, dir string, s superblock) error {
