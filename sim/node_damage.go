@@ -29,7 +29,9 @@ type nodeDamage struct {
 // then damage another disk.
 func (dm *nodeDamage) markRepaired() {
 	n := dm.n
-	dm.scattered, dm.stampLost, dm.rotten = false, false, nil
+	dm.scattered = false
+	dm.stampLost = false
+	dm.rotten = nil
 	dm.present = dm.memory != memorySound ||
 		n.checker.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
 }
