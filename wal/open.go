@@ -100,7 +100,8 @@ func IsName(name string) bool {
 //
 // Open returns [ErrNew] if the directory contains no log, and [vfs.ErrLocked] if the log is already
 // open. It can also return [ErrCorrupt] (as a *[CorruptError]), [ErrAmnesiac], [ErrVersion],
-// [ErrNoSpace] or an I/O error. A failed Open doesn't change what a later Open recovers.
+// [ErrNoSpace] or an I/O error. A failed Open doesn't change what a later Open recovers, except that it
+// may have erased a superblock version of which it could read no intact copy.
 func Open(o Options) (*Log, *Recovered, error) {
 	o, err := o.withDefaults()
 	if err != nil {
