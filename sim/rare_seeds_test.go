@@ -43,6 +43,7 @@ func TestRareSeedsWithFaultsBySite(t *testing.T) {
 		"a read error leads back to an older snapshot of bad memory": 446,
 		"a full disk hides the failed rename of a note":              901,
 		"a full disk hides the failed removal of a note":             1970,
+		"a full disk hides the failed removal of an earlier note":    38,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

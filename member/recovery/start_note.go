@@ -127,10 +127,12 @@ func forgetStarts(fs disk.FS, dir, keep string) error {
 	}
 	for _, name := range names {
 		switch {
+		case err != nil: // joined with a later ErrNoSpace, an I/O error would be taken for a full disk
+			return err
 		case name == folderRecord && keep == "":
-			err = errors.Join(err, unbindFolderRecord(fs, dir))
+			err = unbindFolderRecord(fs, dir)
 		case name == folderRecord, name != keep && isStartNote(strings.TrimSuffix(name, ".tmp")):
-			err = errors.Join(err, DropNote(fs, path.Join(dir, name)))
+			err = DropNote(fs, path.Join(dir, name))
 		}
 	}
 	return err
