@@ -44,6 +44,9 @@ func TestRareSeedsWithFaultsBySite(t *testing.T) {
 		"a full disk hides the failed rename of a note":              901,
 		"a full disk hides the failed removal of a note":             1970,
 		"a full disk hides the failed removal of an earlier note":    38,
+		"a founder's first batches are readable again":               1056,
+		"a failed start skips batches that are readable again":       102386,
+		"a start skips batches that are readable again":              103259,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -20,6 +21,8 @@ type replay struct {
 	// [header.nextChain]). chainKnown is false if the preceding batch's header was unreadable.
 	chain      uint32
 	chainKnown bool
+	// earlierChains has the chain value of each batch that has been applied (see [replay.skipsUnread]).
+	earlierChains []uint32
 	// gap is the corrupt range just before the next batch, or nil. It is cleared once replay has determined
 	// which entries the range held.
 	gap *gap
@@ -169,6 +172,9 @@ func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []sca
 	for i, sb := range batches {
 		here := Pos{seg.seq, sb.from}
 		r.captureBase(here)
+		if i == 0 && sb.intact && r.skipsUnread(sb.h) {
+			r.chain = sb.h.chain
+		}
 		if sb.intact && r.continuesLog(sb.h) {
 			if sb.fromTrailer {
 				r.recordDamage(im, sb)
@@ -215,6 +221,13 @@ func (r *replay) continuesLog(h *header) bool {
 		return false
 	}
 	return h.effect() == KindReset || h.effect() == KindRepair || r.state.contains(h.prev)
+}
+
+// skipsUnread reports whether a segment's first batch, with header h, was written by a recovery that couldn't read the
+// preceding batches. Such a header has the chain value from before those batches, or 0 if nothing was readable. The
+// batches may be readable now, because an I/O error can pass. No other history continues this log with such a value.
+func (r *replay) skipsUnread(h *header) bool {
+	return r.gap == nil && r.chainKnown && h.chain != r.chain && (h.chain == 0 || slices.Contains(r.earlierChains, h.chain))
 }
 
 // breaksChain reports whether a segment may be left over from another history of this disk. No crash breaks the chain,
