@@ -28,7 +28,7 @@ func (r *replay) applyBatch(im *segmentImage, sb scannedBatch) error {
 	h, rows := sb.h, sb.rows
 	r.state.hard = mergeHard(r.state.hard, h.hard)
 	r.commit = max(r.commit, h.hard.Commit)
-	r.earlierChains = append(r.earlierChains, h.chain)
+	r.earlierChains = append(r.earlierChains, h.chain, h.nextChain())
 	r.chain, r.chainKnown = h.nextChain(), true
 	switch h.effect() {
 	case KindRepair:

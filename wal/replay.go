@@ -21,7 +21,7 @@ type replay struct {
 	// [header.nextChain]). chainKnown is false if the preceding batch's header was unreadable.
 	chain      uint32
 	chainKnown bool
-	// earlierChains has the chain value of each batch that has been applied (see [replay.skipsUnread]).
+	// earlierChains has the chain values before and after each applied batch (see [replay.skipsUnread]).
 	earlierChains []uint32
 	// gap is the corrupt range just before the next batch, or nil. It is cleared once replay has determined
 	// which entries the range held.
@@ -225,7 +225,8 @@ func (r *replay) continuesLog(h *header) bool {
 
 // skipsUnread reports whether a segment's first batch, with header h, was written by a recovery that couldn't read the
 // preceding batches. Such a header has the chain value from before those batches, or 0 if nothing was readable. The
-// batches may be readable now, because an I/O error can pass. No other history continues this log with such a value.
+// batches may be readable now, because an I/O error can pass. Another history has such a value only if its own
+// recovery skipped batches in this way.
 func (r *replay) skipsUnread(h *header) bool {
 	return r.gap == nil && r.chainKnown && h.chain != r.chain && (h.chain == 0 || slices.Contains(r.earlierChains, h.chain))
 }
