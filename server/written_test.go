@@ -18,7 +18,7 @@ import (
 func TestBytesWrittenByCause(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
-	const superAtOpen = 8 << 10 // written before the counters start
+	const superAtOpen = 16 << 10 // before the counters start, Open erases two blocks, and then writes both
 	seen, mem := map[string]float64{".wal": 0, ".new": 0, ".snap.tmp": 0, "/super": -superAtOpen}, disk.NewMem()
 	mem.SetInjector(func(op disk.Op) disk.Fault {
 		mu.Lock()
