@@ -1,4 +1,4 @@
-# `make` lists the daily targets, and `make help-all` lists the others too. internal/test/plan has the steps of the tests.
+# `make` lists the daily targets, and `make help-all` lists the others too. test/plan has the steps of the tests.
 
 SHELL  := /bin/bash
 GO     ?= go
@@ -106,14 +106,14 @@ clean: ## remove bin/
 
 ##@ Test
 
-# The program in internal/test/plan runs the steps of a target. Its commands use these five variables.
+# The program in test/plan runs the steps of a target. Its commands use these five variables.
 quoted   = '$(subst ','\'',$(1))'
 PLAN     = $(BIN)/test-plan $(foreach name,GO MAKE BIN TEST TEST_RACE,-define $(name)=$(call quoted,$($(name))))
 RUN_PLAN = $(PLAN) -only $(call quoted,$(STEPS))
 
 # The program runs on this machine, even if the tests are built for another platform.
 build-plan:
-	@GOOS= GOARCH= $(GO) build -buildvcs=false -o $(BIN)/test-plan ./internal/test/plan
+	@GOOS= GOARCH= $(GO) build -buildvcs=false -o $(BIN)/test-plan ./test/plan
 
 test-quick: build-plan ## the part of make test that needs no server process
 	@$(RUN_PLAN) $@
@@ -144,11 +144,11 @@ $(PARTS): build-plan
 
 # go run would not pass a signal on to the program.
 test-long: ## the long checks, the oldest pass first, FOR=1h (resumes); CHECKS=sim,torture selects; AGAIN=1 repeats current ones; FOR=0 lists
-	@$(GO) build -o $(BIN)/test-long ./internal/test/long
+	@$(GO) build -o $(BIN)/test-long ./test/long
 	@$(BIN)/test-long -for '$(if $(filter file,$(origin FOR)),1h,$(FOR))' -only '$(CHECKS)' $(if $(filter-out 0,$(AGAIN)),-again)
 
 lint: lint-sources ## gofmt, vet and staticcheck in every module (MODULES=. for the main one), and the order of layers
-	$(GO) test -vet=off -count=1 ./internal/test/lint/...
+	$(GO) test -vet=off -count=1 ./test/lint/...
 
 lint-format:
 	@out=$$(gofmt -l .) || exit; if [ -n "$$out" ]; then echo "gofmt needed:"; echo "$$out"; exit 1; fi
@@ -167,14 +167,14 @@ FLAGS_386 = '-gcflags=all=-N -l -dwarf=false'
 AGED      = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestAged' ./raft ./mvcc ./wal ./snapshot ./transport ./member ./server)))
 
 test-32-bit: ## the tests that start with old clocks and counters, in a 32-bit build (part of make test-full)
-	@if $(GO_386) $(GO) run $(FLAGS_386) internal/test/platforms/testdata/empty.go; then \
+	@if $(GO_386) $(GO) run $(FLAGS_386) test/platforms/testdata/empty.go; then \
 	  $(GO_386) $(TEST) $(FLAGS_386) -run '^TestAged' $(AGED); \
 	else echo "test-32-bit: skipped, because this host can't run 32-bit x86 programs"; fi
 
 test-browser: ## the explorer, the console and the manual's site in Chromium, and eslint and tsc on their scripts (needs Node and Python)
-	npm --prefix internal/test/browser ci
-	npm --prefix internal/test/browser run check
-	$(GO) test -C internal/test/browser -count=1 -timeout 40m .
+	npm --prefix test/browser ci
+	npm --prefix test/browser run check
+	$(GO) test -C test/browser -count=1 -timeout 40m .
 
 # Beside the other packages on two cores, ./sim alone takes more than an hour.
 race: ## every test with the race detector, including the simulator (slow)
@@ -191,23 +191,23 @@ auth-fuzz: ## a million random requests under random permissions (minutes)
 	$(GO) test -count=1 -timeout 0 -v ./server/api -run TestNoLeak -auth-pairs 1000000 -auth-seed $$(date +%s)
 
 examples: ## the example programs and the manual's commands in all languages (needs Maven, Node, Python, jq)
-	$(GO) test -p 1 -count=1 -timeout 30m -v ./internal/test/examples ./internal/test/docs -languages go,curl,python,node,java
+	$(GO) test -p 1 -count=1 -timeout 30m -v ./test/examples ./test/docs -languages go,curl,python,node,java
 
 scripts: ## the released manual's commands in pipes, loops, terminals and so on, compared with the last release (needs Linux); SCRIPTS_ARGS='-run watch -v'
-	$(GO) run ./internal/test/scripts $(SCRIPTS_ARGS)
+	$(GO) run ./test/scripts $(SCRIPTS_ARGS)
 
 typecheck: ## type-check all packages for Windows, 32-bit ARM and macOS (seconds)
-	$(GO) run ./internal/test/typecheck windows/amd64 linux/arm darwin/arm64
+	$(GO) run ./test/typecheck windows/amd64 linux/arm darwin/arm64
 
 platforms: ## build for PLATFORMS, and run under Wine and qemu-user (needs linux/amd64)
-	$(GO) test -vet=off -count=1 -timeout 0 -v ./internal/test/platforms -platforms '$(filter-out linux/amd64,$(PLATFORMS))'
+	$(GO) test -vet=off -count=1 -timeout 0 -v ./test/platforms -platforms '$(filter-out linux/amd64,$(PLATFORMS))'
 
 deploy-check: package ## test the packages and deploy/ with systemd, Prometheus and Kubernetes types (needs root and Debian; creates a cgroup; slow)
 	$(BIN)/packaging -platforms '$(PLATFORMS)' -out $(BIN)/packages-again >/dev/null
 	diff -r $(BIN)/packages $(BIN)/packages-again
 	rm -r $(BIN)/packages-again
 	$(GO) test -C internal/packaging -count=1 -v $(PACKAGING_ARGS) . -packages ../../$(BIN)/packages
-	$(GO) test -C internal/test/deploy -count=1 -v -timeout 60m .
+	$(GO) test -C test/deploy -count=1 -v -timeout 60m .
 
 ##@ Simulation and fault injection
 
@@ -264,51 +264,51 @@ torture-tls: build ## replace every process, member, certificate and CA under lo
 	$(BIN)/holdfast torture --secure --each --faults roll,rebuild,renew --round 30s --for $(FOR) --report $(BIN)/secure $(TORTURE_ARGS)
 
 disk-faults: ## damage each part of a member's files, for Holdfast and etcd (10 minutes); MIX=50 for random faults from SEED
-	$(GO) run ./internal/test/diskfaults $(if $(MIX),-mix $(MIX) -seed $(SEED)) $(DISK_FAULTS_ARGS)
+	$(GO) run ./test/diskfaults $(if $(MIX),-mix $(MIX) -seed $(SEED)) $(DISK_FAULTS_ARGS)
 
 guest: ## power cuts, I/O errors, full volumes and the .deb under systemd, on an emulated Linux machine (needs Debian and qemu); GUEST_ARGS='-run xfs'
-	$(GO) run ./internal/test/guest $(GUEST_ARGS)
+	$(GO) run ./test/guest $(GUEST_ARGS)
 
 ##@ Compatibility with etcd
 
 procedures: ## operators' procedures on Holdfast and etcd; PROCEDURES_ARGS='-run restore -v'
-	$(GO) run ./internal/test/procedures $(PROCEDURES_ARGS)
+	$(GO) run ./test/procedures $(PROCEDURES_ARGS)
 
 applications: ## client libraries through restarts and other events, on Holdfast and etcd (needs Maven, Node, Python); APPLICATIONS_ARGS='-run pause -v'
-	$(GO) run ./internal/test/applications $(APPLICATIONS_ARGS)
+	$(GO) run ./test/applications $(APPLICATIONS_ARGS)
 
 failures: ## every RPC without a quorum, with a hung disk and so on, on Holdfast, its last release and etcd (needs strace); FAILURES_ARGS='-run stop'
-	$(GO) run ./internal/test/failures $(FAILURES_ARGS)
+	$(GO) run ./test/failures $(FAILURES_ARGS)
 
 sick-members: ## clients of a cluster with one sick member, against a killed member and etcd (needs Maven, strace); SICK_ARGS='-run full -v'
-	$(GO) run ./internal/test/sick $(SICK_ARGS)
+	$(GO) run ./test/sick $(SICK_ARGS)
 
 conformance: ## etcd's client test suite; CONFORMANCE='-run TestKV -v'
-	$(GO) test -C internal/test/conformance/embedding -count=1 .
-	$(GO) run -C internal/test/conformance . $(CONFORMANCE)
+	$(GO) test -C test/conformance/embedding -count=1 .
+	$(GO) run -C test/conformance . $(CONFORMANCE)
 
 differential: ## send REQUESTS=100000 random requests to Holdfast and etcd, and compare every response; TLS=1 uses TLS
-	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -seeds $(REQUESTS) -steps 1500 -requests $(REQUESTS) -seed $(SEED) $(if $(TLS),-tls)
+	$(GO) test -count=1 -timeout 0 -v ./test/differential -seeds $(REQUESTS) -steps 1500 -requests $(REQUESTS) -seed $(SEED) $(if $(TLS),-tls)
 
 migration: ## from etcd 3.4 to 3.7 to Holdfast and back, on three members, and random requests through the Go clients 3.5 and 3.6 (needs Debian 12); SEED=1
-	$(GO) test -count=1 -timeout 0 -v ./internal/test/migration -versions 3.4,3.5,3.6,3.7 -members 3 -seed $(SEED) -megabytes 50 -ttl 10 -linger 12s
-	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -run TestRandomStepsAgree -steps 1500 -seed $(SEED) -client 3.5
-	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -run TestRandomStepsAgree -steps 1500 -seed $(SEED) -client 3.6
+	$(GO) test -count=1 -timeout 0 -v ./test/migration -versions 3.4,3.5,3.6,3.7 -members 3 -seed $(SEED) -megabytes 50 -ttl 10 -linger 12s
+	$(GO) test -count=1 -timeout 0 -v ./test/differential -run TestRandomStepsAgree -steps 1500 -seed $(SEED) -client 3.5
+	$(GO) test -count=1 -timeout 0 -v ./test/differential -run TestRandomStepsAgree -steps 1500 -seed $(SEED) -client 3.6
 
 clients: ## client libraries for Go, Python, Node and Java
-	HOLDFAST_CLIENTS=$(CLIENTS) $(GO) test -count=1 -v ./internal/test/clients/...
+	HOLDFAST_CLIENTS=$(CLIENTS) $(GO) test -count=1 -v ./test/clients/...
 
 console-etcd: etcd-tools ## the console's browser test against three members of etcd (needs Chromium)
-	$(GO) test -C internal/test/browser -count=1 -run '^TestConsole$$' . -console-server '$(abspath $(BIN)/etcd)'
+	$(GO) test -C test/browser -count=1 -run '^TestConsole$$' . -console-server '$(abspath $(BIN)/etcd)'
 
 grpc-check: ## h2spec and gRPC's interoperability tests, with and without TLS
-	$(GO) test -C internal/test/conformance/grpc -count=1 -v .
+	$(GO) test -C test/conformance/grpc -count=1 -v .
 
 kubernetes: ## Kubernetes' control plane on three members that fail in turn (needs its binaries)
-	$(GO) test -count=1 -v ./internal/test/kubernetes
+	$(GO) test -count=1 -v ./test/kubernetes
 
 patroni: ## Patroni and PostgreSQL through a migration, failures and the return to etcd (needs Debian 12 with postgresql-15 and python3-pip)
-	$(GO) test -count=1 -timeout 40m -v ./internal/test/patroni -patroni
+	$(GO) test -count=1 -timeout 40m -v ./test/patroni -patroni
 
 ##@ Benchmarks
 
@@ -337,7 +337,7 @@ bench-leases: ## keep-alive throughput, surviving registrations and lease expiry
 	$(GO) run ./bench/leases $(BENCH_ARGS)
 
 bystanders: ## a modest client's latency beside each kind of busy client, on Holdfast, its last release and etcd (needs an idle machine); BYSTANDERS_ARGS='-run puts'
-	$(GO) run ./internal/test/bystanders $(BYSTANDERS_ARGS)
+	$(GO) run ./test/bystanders $(BYSTANDERS_ARGS)
 
 bench-zookeeper: ## ZooKeeper from Maven Central, etcd and Holdfast: create, set and get with 1, 100 and 1000 clients (needs Java and Maven)
 	$(GO) run ./bench/zookeeper $(BENCH_ARGS)
@@ -348,8 +348,8 @@ profile: ## record the CPU profile of the server and the simulator, with which t
 	bench/profile.sh $(PROFILE)
 
 reference: ## generate the references of commands, configuration and conditions, and the patterns of embedded sources
-	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite
-	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast/app ./server/options ./server/internal/condition ./internal/test/guarantees -rewrite
+	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./test/lint -rewrite
+	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast/app ./server/options ./server/internal/condition ./test/guarantees -rewrite
 
 calibration: ## compare the simulator with real servers for each batching policy, and update bench/calibration.md (needs an idle machine; six minutes)
 	$(GO) run ./bench/figures -again -only calibration

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// This file crashes the move from the older layout. internal/test/compat moves directories that release 0.10 has written.
+// This file crashes the move from the older layout. test/compat moves directories that release 0.10 has written.
 
 // Revisions of the test data.
 const (

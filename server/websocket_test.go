@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
-// internal/test/e2e tests what WebSocket has in common with etcd. These tests cover the limits.
+// test/e2e tests what WebSocket has in common with etcd. These tests cover the limits.
 
 const createWatch = `{"create_request":{"key":"aw=="}}`
 

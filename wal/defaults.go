@@ -9,7 +9,7 @@ import (
 
 // This file contains the package's only sources of nondeterminism: the real file system and random
 // numbers. The deterministic simulator supplies its own replacements through Options. Tests in
-// internal/test/lint enforce both statements.
+// test/lint enforce both statements.
 
 // orOS returns fs, or the operating system's file system if fs is nil.
 func orOS(fs vfs.FS) vfs.FS { return cmp.Or(fs, vfs.OS()) }

@@ -76,10 +76,10 @@ jobs:
       - name: Commit the table
         if: always()
         run: |
-          git diff --quiet internal/test/long/README.md && exit 0
+          git diff --quiet test/long/README.md && exit 0
           git config user.name 'github-actions[bot]'
           git config user.email 'github-actions[bot]@users.noreply.github.com'
-          git commit -m 'long: record the results' internal/test/long/README.md
+          git commit -m 'long: record the results' test/long/README.md
           git pull --rebase --autostash
           git push
       - uses: actions/upload-artifact@v7

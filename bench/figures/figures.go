@@ -65,7 +65,7 @@ var figures = []figure{
 		blocks:  []renderer{archiveTable},
 	}, {
 		name: "migration", page: "bench/README.md", takes: "4 min", needs: idle, disk: os.TempDir(),
-		command: "go test -vet=off -count=1 -timeout 20m -v -run '^TestPauses$' ./internal/test/migration -pauses -members 3 -megabytes 50 -ttl 10 -linger 1m",
+		command: "go test -vet=off -count=1 -timeout 20m -v -run '^TestPauses$' ./test/migration -pauses -members 3 -megabytes 50 -ttl 10 -linger 1m",
 		blocks:  []renderer{migrationTable},
 	}, {
 		// Exit code 1 means that the simulator missed some rows. The table publishes those misses.
@@ -132,8 +132,8 @@ var figures = []figure{
 		blocks:  []renderer{boundsTable},
 	}, {
 		// Exit code 1 means that Holdfast missed a target. The table publishes those misses.
-		name: "bystanders", page: "internal/test/bystanders/README.md", takes: "15 min", needs: idle + ", 10 GiB of memory", disk: os.TempDir(),
-		command: `go build -o "$OUT/bystanders" ./internal/test/bystanders
+		name: "bystanders", page: "test/bystanders/README.md", takes: "15 min", needs: idle + ", 10 GiB of memory", disk: os.TempDir(),
+		command: `go build -o "$OUT/bystanders" ./test/bystanders
 			"$OUT/bystanders" -server holdfast,previous,etcd -o markdown || [ $? = 1 ]`,
 		blocks: []renderer{bystandersTable},
 	}, {

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// internal/test/guarantees tests every call at a real member that lags. These tests cover the cases that it can't stage.
+// test/guarantees tests every call at a real member that lags. These tests cover the cases that it can't stage.
 
 // staleFollower is a follower that applies no entry until a request waits for a linearizable view.
 type staleFollower struct {

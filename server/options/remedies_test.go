@@ -20,7 +20,7 @@ func inFile(key, value string) string {
 }
 
 // etcd ignores many keys of a file, and checks few values of the others. So every refusal of any key with any value
-// must name the key and a remedy. TestConfigurationFiles in internal/test/e2e starts both servers.
+// must name the key and a remedy. TestConfigurationFiles in test/e2e starts both servers.
 func TestEveryRefusedKeyHasARemedy(t *testing.T) {
 	keys, table := []string{"peer-transport-security"}, New()
 	for _, r := range table.rows {

@@ -11,7 +11,7 @@ import (
 const (
 	seedsPackage  = "./sim/mutants/seeds"
 	serverPackage = "./cmd/holdfast"
-	e2ePackage    = "./internal/test/e2e"
+	e2ePackage    = "./test/e2e"
 )
 
 // build is a set of changed files and the programs that were compiled with them.

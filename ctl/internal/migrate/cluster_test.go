@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
-// fakeEtcd is a cluster of one member, whose slow requests end when the test says so. internal/test/migration has the
+// fakeEtcd is a cluster of one member, whose slow requests end when the test says so. test/migration has the
 // tests with real servers.
 type fakeEtcd struct {
 	pb.UnimplementedKVServer

@@ -2,7 +2,7 @@ package checkout
 
 // results are Git's patterns for the tracked files in which the long checks save their results.
 var results = []string{
-	"internal/test/long/README.md",
+	"test/long/README.md",
 	// Pages with a figure that a check measures.
 	"docs/lab/benchmarks.md", "docs/lab/search.md", "sim/README.md", "sim/MAINTAINING.md", "sim/operator/README.md",
 	// The mutation tests.

@@ -16,7 +16,7 @@ import (
 )
 
 // BinaryVariable is the environment variable with the path of another server to test in place of Holdfast. With etcd
-// there, the tests are tested themselves: `HOLDFAST_BIN=bin/etcd go test ./internal/test/e2e`.
+// there, the tests are tested themselves: `HOLDFAST_BIN=bin/etcd go test ./test/e2e`.
 const BinaryVariable = "HOLDFAST_BIN"
 
 // ServerUnderTest builds Holdfast into dir, unless BinaryVariable names another server, and returns the path.

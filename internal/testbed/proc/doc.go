@@ -2,7 +2,7 @@
 //
 // The simulator tests the protocol. Tests built on this package check the binary: that it parses its flags, reopens its
 // data directory, prints the ready line that harnesses wait for, loses no acknowledged write on SIGKILL, and releases
-// its ports. The main users are internal/test/e2e, internal/test/differential, the torture command, the benchmarks and
+// its ports. The main users are test/e2e, test/differential, the torture command, the benchmarks and
 // server/servertest.
 //
 //	c, err := proc.Start(ctx, proc.Options{Binary: bin, Members: 3, Dir: dir})

@@ -21,7 +21,7 @@ func encodeV2(method, path string, numbers []protowire.Number) []byte {
 	return request
 }
 
-// The package internal/test/migration compares with etcd's own files. These cases are hard to cause there.
+// The package test/migration compares with etcd's own files. These cases are hard to cause there.
 func TestV2Keys(t *testing.T) {
 	const segment = "/0000000000000000-0000000000000000.wal"
 	wal := segmentOf(

@@ -1,0 +1,58 @@
+// Command diskfaults corrupts the files of one member of a real cluster, one location at a time, and reports whether
+// the member recovers and whether acknowledged keys survive. It tests both Holdfast and etcd.
+//
+//	go run ./test/diskfaults                  all faults, both servers, as tables
+//	go run ./test/diskfaults -run 'Holdfast.*superblock' -v
+//	go run ./test/diskfaults -o json          one result for each fault
+//	go run ./test/diskfaults -mix 50 -seed 7  rounds of random faults on several disks, Holdfast only
+//
+// In each trial, keys are written to three members. A follower is stopped with SIGTERM, or killed after two idle
+// seconds, and one location on its disk is corrupted. More keys are written to the other members. Then the follower is
+// restarted, with retries if it exits. The follower has recovered if the cluster passes the verdict of package runner,
+// and the leader can commit with that follower alone. The method of recovery doesn't matter. The exit code is 1 if a
+// Holdfast member doesn't recover.
+//
+// In reading order: fault.go defines the faults, place.go finds their locations in a WAL, and plan.go lists the trials.
+// series.go corrupts one disk, pair.go two, and no_quorum.go leaves no quorum. cluster.go has their steps, judge.go
+// checks the outcomes, and report.go prints the tables. For -mix, mix_draw.go generates a round from its seed, mix.go
+// runs it, and mix_judge.go has the invariants.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+
+	"github.com/holdfast-db/holdfast/test/runner"
+)
+
+func main() {
+	flag.Func("only", "the same as -run", func(pattern string) error { return flag.Set("run", pattern) })
+	rounds := flag.Int("mix", 0, "instead of the trials, run this many rounds of random faults on several disks")
+	seed := flag.Uint64("seed", 1, "with -mix: seed of the first round")
+	suite := runner.Suite{Command: "diskfaults", Noun: "trial", Parallel: 3}
+	suite.Names = newPlan(func(string, string) bool { return false }, holdfast(), etcd()).titles
+	suite.Run = func(ctx context.Context, o runner.Options) error {
+		if *rounds > 0 {
+			return runMix(ctx, o, *seed, *rounds)
+		}
+		return run(ctx, o)
+	}
+	suite.Main()
+}
+
+func run(ctx context.Context, o runner.Options) error {
+	jobs := newPlan(o.Selects, holdfast(), etcd()).jobs
+	results, err := []result{}, o.Run(ctx, jobs)
+	for _, job := range jobs {
+		if out, ok := job.Outcome.(*outcome); ok {
+			results = append(results, out.results...)
+			if out.failed() {
+				err = errors.Join(err, fmt.Errorf("%s, %s: %s", job.Name, job.Server, out))
+			}
+		}
+	}
+	return errors.Join(err, o.Print(results, func(w io.Writer) { writeTables(w, results) }))
+}
