@@ -29,8 +29,8 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/coordination"
 	"github.com/holdfast-db/holdfast/ctl/internal/diagnose"
 	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
-	"github.com/holdfast-db/holdfast/ctl/internal/keys"
-	"github.com/holdfast-db/holdfast/ctl/internal/kv"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/keycmd"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/kvcmd"
 	"github.com/holdfast-db/holdfast/ctl/internal/migrate"
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
@@ -80,7 +80,7 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 	root.SetVersionTemplate(serve.VersionText())
 	cmdline.Assemble(root,
 		cmdline.Group("Server", serve.Commands()...),
-		cmdline.Group("Keys", append(keys.Commands(), kv.NewCommand(), console.NewCommand())...),
+		cmdline.Group("Keys", append(keycmd.Commands(), kvcmd.NewCommand(), console.NewCommand())...),
 		cmdline.Group("Coordination", coordination.Commands()...),
 		cmdline.Group("Cluster", slices.Concat(admin.ClusterCommands(), diagnose.Commands(), etcdctl.Commands())...),
 		cmdline.Group("Access control", access.Commands()...),

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/access"
 	"github.com/holdfast-db/holdfast/ctl/internal/admin"
 	"github.com/holdfast-db/holdfast/ctl/internal/coordination"
-	"github.com/holdfast-db/holdfast/ctl/internal/keys"
-	"github.com/holdfast-db/holdfast/ctl/internal/kv"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/keycmd"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/kvcmd"
 	"github.com/holdfast-db/holdfast/internal/cli/cmdline"
 )
 
@@ -27,9 +27,9 @@ func Start(name string, newRoot func() *cobra.Command) {
 
 // clientGroups has the commands that scripts run in loops, the most frequent first.
 var clientGroups = []func() []*cobra.Command{
-	keys.Commands,
+	keycmd.Commands,
 	coordination.Commands,
-	func() []*cobra.Command { return []*cobra.Command{kv.NewCommand()} },
+	func() []*cobra.Command { return []*cobra.Command{kvcmd.NewCommand()} },
 	admin.ClusterCommands,
 	access.Commands,
 }

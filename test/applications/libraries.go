@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/test/clients"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/test/clients"
 )
 
 // library is a client library with its program. Installation also checks the program's types.

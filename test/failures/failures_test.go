@@ -11,9 +11,9 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/holdfast-db/holdfast/test/runner"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
+	"github.com/holdfast-db/holdfast/test/runner"
 )
 
 func TestEveryRPCHasRow(t *testing.T) {

@@ -28,8 +28,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-db/holdfast/test/guest/agent"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/test/guest/agent"
 )
 
 type options struct {

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/test/guest/agent"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/test/guest/agent"
 )
 
 // providePrograms copies the agent, and the files that the parts need, into a new directory. It builds them in scratch.

@@ -13,8 +13,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/test/writers"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/test/writers"
 )
 
 // TestUnderLoad ends etcd while clients write, follows the manual, and expects every acknowledged key in Holdfast.

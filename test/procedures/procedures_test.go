@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/test/runner"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/test/runner"
 )
 
 // TestManual checks that the manual's table lists exactly the program's exceptions.

@@ -14,8 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/holdfast-db/holdfast/test/clients"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/test/clients"
 )
 
 // A client has a library's default settings, and repeats nothing itself. It works in rounds of three concurrent puts, so

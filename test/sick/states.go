@@ -12,8 +12,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/test/runner"
 	"github.com/holdfast-db/holdfast/internal/test/wrongstate"
+	"github.com/holdfast-db/holdfast/test/runner"
 )
 
 // The members.

@@ -27,7 +27,7 @@ var (
 		"server/offline/install_marker.go":     {"import"},
 	}
 	// txnSyntax lists the files that also name the flags of a request in the input of txn.
-	txnSyntax = []string{"ctl/internal/etcdctl/txn_request.go", "ctl/internal/keys/txn.go"}
+	txnSyntax = []string{"ctl/internal/etcdctl/txn_request.go", "ctl/internal/keys/keycmd/txn.go"}
 )
 
 // Every flag in a message or a help text exists. After "holdfast COMMAND", that command has the flag.

@@ -2,12 +2,12 @@ package admin
 
 import (
 	"github.com/holdfast-db/holdfast/ctl/internal/backup"
-	"github.com/holdfast-db/holdfast/ctl/internal/keys"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/keycmd"
 	"github.com/holdfast-db/holdfast/internal/test/clitest"
 )
 
 var (
-	program   = clitest.Program{keys.Commands, ClusterCommands, backup.Commands}
+	program   = clitest.Program{keycmd.Commands, ClusterCommands, backup.Commands}
 	holdfast  = program.Run
 	succeeds  = program.Succeeds
 	expectRun = program.Expect

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/guard"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
@@ -24,7 +24,7 @@ func withConnection(cmd *cobra.Command, f *conn.Flags, next string, further ...s
 		return next
 	}
 	for _, command := range slices.Concat(advisedCommands, further) {
-		next = strings.ReplaceAll(next, "holdfast "+command, guard.CommandLine(cmd, f, command, nil, nil))
+		next = strings.ReplaceAll(next, "holdfast "+command, safeguard.CommandLine(cmd, f, command, nil, nil))
 	}
 	return next
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
-	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/fileformat"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/mvcc"
 )
@@ -141,7 +141,7 @@ func changeLine(c *archive.Change) string {
 		if i == auditKeysMax {
 			break
 		}
-		subject := keyspace.Text(string(kv.Key))
+		subject := changeset.Text(string(kv.Key))
 		if eventType(kv) != c.Operation {
 			subject = eventType(kv) + " " + subject
 		}
@@ -171,7 +171,7 @@ func writeChangeJSON(w io.Writer, c *archive.Change) error {
 	}
 	separator := ""
 	for _, kv := range c.Keys {
-		name, key := keyfile.JSONField("key", string(kv.Key))
+		name, key := fileformat.JSONField("key", string(kv.Key))
 		if _, err := fmt.Fprintf(w, `%s{"%s":%s,"type":"%s"}`, separator, name, key, eventType(kv)); err != nil {
 			return err
 		}

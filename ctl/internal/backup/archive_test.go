@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
-	"github.com/holdfast-db/holdfast/ctl/internal/kv"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/kvcmd"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/clitest"
@@ -34,7 +34,7 @@ import (
 )
 
 var (
-	kvProgram = clitest.Program{func() []*cobra.Command { return []*cobra.Command{kv.NewCommand()} }}
+	kvProgram = clitest.Program{func() []*cobra.Command { return []*cobra.Command{kvcmd.NewCommand()} }}
 	expectKV  = kvProgram.Expect
 )
 

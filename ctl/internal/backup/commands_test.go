@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/admin"
-	"github.com/holdfast-db/holdfast/ctl/internal/keys"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/keycmd"
 	"github.com/holdfast-db/holdfast/internal/test/clitest"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
 var (
-	program   = clitest.Program{Commands, keys.Commands, admin.ClusterCommands}
+	program   = clitest.Program{Commands, keycmd.Commands, admin.ClusterCommands}
 	holdfast  = program.Run
 	succeeds  = program.Succeeds
 	expectRun = program.Expect

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server/api"
@@ -111,7 +111,7 @@ func (c *candidate) confirm(ctx context.Context) {
 		return
 	}
 	if c.learner { // refuses linearizable reads
-		id, _ := keyspace.Store{Client: c.session.Client, Timeout: time.Until(c.limit)}.Identity(ctx, 0)
+		id, _ := changeset.Store{Client: c.session.Client, Timeout: time.Until(c.limit)}.Identity(ctx, 0)
 		c.revision, c.current = max(c.revision, id.Revision), id.Confirmed
 		return
 	}

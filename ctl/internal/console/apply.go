@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // preview is a rollback or an import that the user has yet to confirm.
@@ -17,8 +17,8 @@ type preview struct {
 	Expiring string `json:"expiring,omitempty"` // names the keys that keep a lease which they didn't have
 }
 
-func previewOf(p *keyspace.Plan) preview {
-	result := preview{newComparison(p.Revision), len(p.Leased), keyspace.NameKeys(p.Leased), keyspace.NameKeys(p.Expiring)}
+func previewOf(p *changeset.Plan) preview {
+	result := preview{newComparison(p.Revision), len(p.Leased), changeset.NameKeys(p.Leased), changeset.NameKeys(p.Expiring)}
 	for _, c := range p.Changes {
 		result.add(c)
 	}
@@ -36,7 +36,7 @@ type planWords struct{ noun, participle, source string }
 
 // applyPreviewed makes the plan again from the state at revision q.Seen, and applies it. The transaction compares the keys
 // with that state, so it never overwrites a change that the preview didn't show.
-func (c *session) applyPreviewed(ctx context.Context, q *request, words planWords, planAt func(revision int64) (*keyspace.Plan, error)) (any, error) {
+func (c *session) applyPreviewed(ctx context.Context, q *request, words planWords, planAt func(revision int64) (*changeset.Plan, error)) (any, error) {
 	if q.Seen < 1 {
 		return nil, failf(kindInvalid, "The %s has no preview. Preview it first.", words.noun)
 	}
@@ -45,12 +45,12 @@ func (c *session) applyPreviewed(ctx context.Context, q *request, words planWord
 		return nil, err
 	}
 	// Steps continue if the page is closed.
-	r, err := c.store().Apply(context.WithoutCancel(ctx), p, keyspace.ApplyOptions{Steps: q.Steps})
-	var large *keyspace.TooLargeError
-	var conflict *keyspace.ConflictError
+	r, err := c.store().Apply(context.WithoutCancel(ctx), p, changeset.ApplyOptions{Steps: q.Steps})
+	var large *changeset.TooLargeError
+	var conflict *changeset.ConflictError
 	switch {
 	case err == nil:
-		return applied{outcome{Count: int64(r.Applied), Revision: r.Revision}, keyspace.NameKeys(r.Overwritten)}, nil
+		return applied{outcome{Count: int64(r.Applied), Revision: r.Revision}, changeset.NameKeys(r.Overwritten)}, nil
 	case r.Applied == len(p.Changes):
 		return nil, failf(kindConflict, "All changes were written at revision %d, but the keys may differ from %s (%v).", r.Revision, words.source, err)
 	case r.Applied > 0:
@@ -62,14 +62,14 @@ func (c *session) applyPreviewed(ctx context.Context, q *request, words planWord
 		}
 		if q.Steps { // or only some of the changes
 			return nil, failf(kindConflict, "This attempt wrote nothing: an earlier attempt or another client changed %s after the preview.",
-				cmp.Or(keyspace.NameKeys(conflict.Keys), "a key"))
+				cmp.Or(changeset.NameKeys(conflict.Keys), "a key"))
 		}
 		return nil, failf(kindConflict, "Nothing was %s (%v).", words.participle, err)
 	case errors.As(err, &large) && large.Key == "":
 		return nil, failf(kindSteps, "Nothing was %s: %v. In several transactions, other clients can see a partial %s.", words.participle, err, words.noun)
 	case errors.As(err, &large):
 		return nil, failf(kindRefused, "Nothing was %s: %v. Make the value smaller, or raise the server's limit.", words.participle, err)
-	case errors.As(err, new(*keyspace.UnknownError)):
+	case errors.As(err, new(*changeset.UnknownError)):
 		return nil, errUnknownOutcome
 	}
 	return nil, err

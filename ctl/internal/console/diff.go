@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
-// line is a line of a diff; Op is that of keyspace.Line.
+// line is a line of a diff; Op is that of changeset.Line.
 type line struct {
 	Op    string   `json:"op"`
 	Parts []string `json:"parts"` // of the text: unmarked and marked in turn
@@ -30,7 +30,7 @@ var (
 )
 
 // linesOf returns the diff of a change. A remark stands wherever lines or bytes are omitted.
-func linesOf(c keyspace.Change, limits diffLimits) []line {
+func linesOf(c changeset.Change, limits diffLimits) []line {
 	lines, shown := []line{}, map[byte]int{}
 	var removed, added int // lines that are omitted since the last remark
 	flush := func() {
@@ -39,7 +39,7 @@ func linesOf(c keyspace.Change, limits diffLimits) []line {
 		}
 		removed, added = 0, 0
 	}
-	for _, l := range keyspace.DiffLines(c) {
+	for _, l := range changeset.DiffLines(c) {
 		shown[l.Op]++
 		switch {
 		case l.Op == '-' && shown['-'] > limits.lines:
@@ -49,7 +49,7 @@ func linesOf(c keyspace.Change, limits diffLimits) []line {
 		case (l.Op == ' ' || l.Op == '@') && max(shown['-'], shown['+']) > limits.lines: // context of omitted lines
 		default:
 			flush()
-			end := keyspace.CharacterStart(l.Text, limits.lineBytes)
+			end := changeset.CharacterStart(l.Text, limits.lineBytes)
 			lines = append(lines, line{string(l.Op), partsOf(l, end)})
 			if end < len(l.Text) {
 				lines = append(lines, remarkf("the rest of this line is not shown; holdfast kv diff prints every change"))
@@ -61,7 +61,7 @@ func linesOf(c keyspace.Change, limits diffLimits) []line {
 }
 
 // partsOf splits the first end bytes of a line at its marks.
-func partsOf(l keyspace.Line, end int) (parts []string) {
+func partsOf(l changeset.Line, end int) (parts []string) {
 	text, done := strings.Clone(l.Text[:end]), 0 // the value is not kept alive
 	for _, m := range l.Marks {
 		if m.Start < min(m.End, end) {
@@ -78,7 +78,7 @@ type change struct {
 	Lines []line `json:"lines"`
 }
 
-func changeOf(c keyspace.Change) change { return change{key(c.Key), c.Kind(), listedLines(c)} }
+func changeOf(c changeset.Change) change { return change{key(c.Key), c.Kind(), listedLines(c)} }
 
 // The limits of each group of a comparison.
 const (
@@ -111,7 +111,7 @@ func newComparison(revision int64) comparison {
 	return c
 }
 
-func (c *comparison) add(next keyspace.Change) {
+func (c *comparison) add(next changeset.Change) {
 	g := c.Groups[slices.IndexFunc(c.Groups, func(g *group) bool { return g.Kind == next.Kind() })]
 	c.Count, g.Count, g.nameBytes = c.Count+1, g.Count+1, g.nameBytes+len(next.Key)
 	if g.Count <= diffsMax {

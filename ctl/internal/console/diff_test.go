@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // textOf returns a diff as one line, with the marks in «».
@@ -31,7 +31,7 @@ func TestLimitsKeepBothSides(t *testing.T) {
 		"a long change": {long, long + strings.Repeat("é", 5000), "éé»|\\the rest of this line is not shown"},
 		"many lines":    {strings.Repeat("old\n", 500), strings.Repeat("new\n", 300), "\\300 removed and 0 added lines are not shown|+"},
 	} {
-		got := textOf(changeOf(keyspace.Change{Old: &keyspace.Entry{Value: c[0]}, New: &keyspace.Entry{Value: c[1]}}).Lines)
+		got := textOf(changeOf(changeset.Change{Old: &changeset.Entry{Value: c[0]}, New: &changeset.Entry{Value: c[1]}}).Lines)
 		if !strings.Contains(got, c[2]) || len(got) > 2*listedDiff.lineBytes {
 			t.Errorf("%s: %d bytes: %.500s", name, len(got), got)
 		}

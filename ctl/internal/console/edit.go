@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // record is a key as the editor shows it. A key that doesn't exist has Modified 0.
@@ -67,7 +67,7 @@ func (c *session) commit(ctx context.Context, condition clientv3.Cmp, then clien
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	r, err := c.Txn(ctx).If(condition).Then(then).Else(otherwise...).Commit()
-	if err != nil && !keyspace.Unwritten(err) && !alarmed(err) {
+	if err != nil && !changeset.Unwritten(err) && !alarmed(err) {
 		return nil, errUnknownOutcome
 	}
 	return r, err
@@ -121,9 +121,9 @@ func unformatted(stored value, edited []byte) ([]byte, error) {
 func (c *session) compareEdit(q *request, current *mvccpb.KeyValue, data []byte) saved {
 	result := saved{Current: c.recordOf(q.Key, current)}
 	if current == nil || !bytes.Equal(current.Value, data) {
-		mine := keyspace.Change{New: &keyspace.Entry{Value: string(data)}}
+		mine := changeset.Change{New: &changeset.Entry{Value: string(data)}}
 		if current != nil {
-			mine.Old = &keyspace.Entry{Value: string(current.Value)}
+			mine.Old = &changeset.Entry{Value: string(current.Value)}
 		}
 		result.Conflict, result.Lines = current.GetModRevision() != q.Seen, formattedLines(mine, editDiff)
 	}

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -71,7 +71,7 @@ func failureOf(err error) *failure {
 		return failf(kindUnavailable, "A member did not accept the login token. If this persists, restart holdfast console with valid credentials.")
 	case errors.As(err, new(*conn.LoginError)), is(err, rpctypes.ErrUserEmpty), is(err, rpctypes.ErrAuthFailed):
 		return failf(kindDenied, "The cluster does not accept the console's login. Restart holdfast console with valid credentials.")
-	case errors.As(err, new(*keyspace.RevisionError)):
+	case errors.As(err, new(*changeset.RevisionError)):
 		return failf(kindRevision, "R%v.", strings.TrimPrefix(err.Error(), "r"))
 	case is(err, rpctypes.ErrRequestTooLarge), tooLarge(err) && strings.Contains(err.Error(), "larger than max"):
 		return failf(kindRefused, "Not saved: the value exceeds the server's --max-request-bytes. Use a smaller value.")

@@ -3,12 +3,14 @@ package console
 import (
 	"context"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 const eventsMax = 20 // in a response
 
-func (c *session) store() keyspace.Store { return keyspace.Store{Client: c.Client, Timeout: c.timeout} }
+func (c *session) store() changeset.Store {
+	return changeset.Store{Client: c.Client, Timeout: c.timeout}
+}
 
 // event is a change of a key, compared with the key's previous state. Its kind is "oldest" if that state is compacted.
 type event struct {
@@ -32,7 +34,7 @@ func history(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	state := func(i int) *keyspace.Entry {
+	state := func(i int) *changeset.Entry {
 		if i == len(h.Events) || h.Events[i].Deleted {
 			return nil
 		}
@@ -44,7 +46,7 @@ func history(ctx context.Context, c *session, q *request) (any, error) {
 			result.Older, result.Compacted = h.Events[i-1].Mod-1, 0
 			break
 		}
-		shown := event{changeOf(keyspace.Change{Key: e.Key, Old: state(i + 1), New: state(i)}), e.Mod, max(e.Mod, h.Compacted)}
+		shown := event{changeOf(changeset.Change{Key: e.Key, Old: state(i + 1), New: state(i)}), e.Mod, max(e.Mod, h.Compacted)}
 		if e.Deleted {
 			shown.Kind = "delete"
 		} else if state(i+1) == nil && e.Version > 1 {
@@ -69,8 +71,8 @@ func diff(ctx context.Context, c *session, q *request) (any, error) {
 		if part != only(part.from) && part != under(part.from) {
 			return nil, failf(kindDenied, "This user may read only %s here, which is not a prefix. Compare a folder inside that range.", part)
 		}
-		scope := keyspace.Scope{Key: string(part.from), Prefix: part != only(part.from)}
-		result.Revision, err = c.store().Diff(ctx, keyspace.Selection{scope}, q.Since, result.Revision, func(c keyspace.Change) error {
+		scope := changeset.Scope{Key: string(part.from), Prefix: part != only(part.from)}
+		result.Revision, err = c.store().Diff(ctx, changeset.Selection{scope}, q.Since, result.Revision, func(c changeset.Change) error {
 			if !c.OnlyGainsLease() {
 				result.add(c)
 			}

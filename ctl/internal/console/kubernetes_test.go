@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/testing/protopack"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // message encodes pairs of field numbers and values, which are integers or strings.
@@ -137,7 +137,7 @@ func TestReadableDiffs(t *testing.T) {
 		{storedPod("web:1"), storedPod("web:2"), "-    2: web:«1»|+    2: web:«2»"},
 		{storedSecret("a"), storedSecret("b"), "the change is in hidden"},
 	} {
-		if got := textOf(listedLines(keyspace.Change{Old: &keyspace.Entry{Value: c[0]}, New: &keyspace.Entry{Value: c[1]}})); !strings.Contains(got, c[2]) {
+		if got := textOf(listedLines(changeset.Change{Old: &changeset.Entry{Value: c[0]}, New: &changeset.Entry{Value: c[1]}})); !strings.Contains(got, c[2]) {
 			t.Errorf("got %s, want %s", got, c[2])
 		}
 	}

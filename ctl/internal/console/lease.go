@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // leaseID returns the lease that the request names, in the form of leaseText.
@@ -165,7 +165,7 @@ func revokeLease(ctx context.Context, c *session, q *request) (any, error) {
 	switch err := c.revoke(ctx, id); {
 	case is(err, rpctypes.ErrLeaseNotFound):
 		return &revocation{}, nil
-	case err != nil && !keyspace.Unwritten(err) && !alarmed(err):
+	case err != nil && !changeset.Unwritten(err) && !alarmed(err):
 		return nil, errUnknownOutcome
 	default:
 		return plan, err

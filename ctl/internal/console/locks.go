@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // lock is a lock or an election. The store knows neither: both are conventions about keys.
@@ -37,7 +37,7 @@ const (
 
 // lockOf returns the name of the lock or election that a key belongs to, or "". The name of a queue ends in a slash.
 func lockOf(k key, value []byte, lease int64) key {
-	if slash := strings.LastIndexByte(string(k), '/'); slash >= 0 && (string(k[slash+1:]) == leaseText(lease) || keyspace.LockOwnerOf(value) != nil) {
+	if slash := strings.LastIndexByte(string(k), '/'); slash >= 0 && (string(k[slash+1:]) == leaseText(lease) || changeset.LockOwnerOf(value) != nil) {
 		return k[:slash+1]
 	} else if strings.HasPrefix(strings.TrimPrefix(string(k), "/"), "locks/") && !strings.HasSuffix(string(k), "/") {
 		return k

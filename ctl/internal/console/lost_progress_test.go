@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -65,7 +65,7 @@ func TestReplaysWithLostProgressRequests(t *testing.T) {
 	until := put(t, client, "other", "1")
 	t.Run("history", func(t *testing.T) {
 		t.Parallel()
-		h, err := keyspace.Store{Client: client, Timeout: poll.Limit}.History(t.Context(), "never", 0, 0)
+		h, err := changeset.Store{Client: client, Timeout: poll.Limit}.History(t.Context(), "never", 0, 0)
 		if err != nil || len(h.Events) > 0 || h.Revision != until {
 			t.Errorf("got %+v, %v; want no event up to revision %d", h, err, until)
 		}

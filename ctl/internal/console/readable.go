@@ -4,15 +4,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // rendering turns a value into the text that a diff compares. It returns false for a value that it doesn't apply to.
 type rendering func(raw string) (text string, ok bool)
 
 // render returns a change with both values rendered, or false if the rendering doesn't apply to each value.
-func (r rendering) render(c keyspace.Change) (_ keyspace.Change, ok bool) {
-	for _, side := range []**keyspace.Entry{&c.Old, &c.New} {
+func (r rendering) render(c changeset.Change) (_ changeset.Change, ok bool) {
+	for _, side := range []**changeset.Entry{&c.Old, &c.New} {
 		if *side == nil {
 			continue
 		}
@@ -20,17 +20,17 @@ func (r rendering) render(c keyspace.Change) (_ keyspace.Change, ok bool) {
 		if text, ok = r((*side).Value); !ok {
 			return c, false
 		}
-		*side = &keyspace.Entry{Value: text}
+		*side = &changeset.Entry{Value: text}
 	}
 	return c, ok
 }
 
-func sameValues(c keyspace.Change) bool {
+func sameValues(c changeset.Change) bool {
 	return c.Old != nil && c.New != nil && c.Old.Value == c.New.Value
 }
 
 // formattedLines returns the diff of a change, and formats JSON unless that would hide the change.
-func formattedLines(c keyspace.Change, limits diffLimits) []line {
+func formattedLines(c changeset.Change, limits diffLimits) []line {
 	if formatted, ok := rendering(formatJSON).render(c); ok && !sameValues(formatted) {
 		return slices.Insert(linesOf(formatted, limits), 0, remarkf("formatted; the stored JSON is one line"))
 	}
@@ -38,7 +38,7 @@ func formattedLines(c keyspace.Change, limits diffLimits) []line {
 }
 
 // listedLines returns the diff for a list of changes, which shows Kubernetes' objects as trees, and never a Secret's data.
-func listedLines(c keyspace.Change) []line {
+func listedLines(c changeset.Change) []line {
 	decoded, ok := rendering(objectText).render(c)
 	switch {
 	case sameValues(c):
@@ -66,7 +66,7 @@ func objectText(raw string) (string, bool) {
 	return b.String(), true
 }
 
-func isSecret(e *keyspace.Entry) bool {
+func isSecret(e *changeset.Entry) bool {
 	if e == nil {
 		return false
 	}

@@ -11,7 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // The limits of the list of recent changes.
@@ -134,7 +134,7 @@ func (r *replay) watch(ctx context.Context, from int64) (next int64, err error) 
 	if err != nil {
 		return 0, err
 	}
-	progress, allCreated := keyspace.NewProgress(ctx, r.session.Client), make(chan struct{})
+	progress, allCreated := changeset.NewProgress(ctx, r.session.Client), make(chan struct{})
 	go func() {
 		r.create(stream, from)
 		askProgress(ctx, stream, progress, allCreated)
@@ -189,7 +189,7 @@ func (r *replay) create(stream pb.Watch_WatchClient, from int64) {
 }
 
 // askProgress sends progress requests from the creation of all watches until ctx ends. Recv reports any error.
-func askProgress(ctx context.Context, stream pb.Watch_WatchClient, progress *keyspace.Progress, allCreated <-chan struct{}) {
+func askProgress(ctx context.Context, stream pb.Watch_WatchClient, progress *changeset.Progress, allCreated <-chan struct{}) {
 	select {
 	case <-ctx.Done():
 		return
@@ -199,7 +199,7 @@ func askProgress(ctx context.Context, stream pb.Watch_WatchClient, progress *key
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(keyspace.ProgressEvery):
+		case <-time.After(changeset.ProgressEvery):
 		}
 		if progress.MayAsk(created) {
 			_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})

@@ -7,12 +7,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// startDebianEtcd starts etcd 3.4.23, whose progress responses can overtake events; see keyspace.Progress.
+// startDebianEtcd starts etcd 3.4.23, whose progress responses can overtake events; see changeset.Progress.
 func startDebianEtcd(t *testing.T) (string, *clientv3.Client) {
 	endpoint := proc.StartDebianEtcd(t)
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, Logger: zap.NewNop()})
@@ -29,7 +29,7 @@ func TestRecentWithEarlyProgress(t *testing.T) {
 		poll.Until(t, "the change", func() bool {
 			began := time.Now()
 			found := len(ask[recentChanges](t, s, "recent", nil).Changes) == 1
-			if !found && time.Since(began) < keyspace.EarlyProgressPause { // only a stall of the machine may hide the change
+			if !found && time.Since(began) < changeset.EarlyProgressPause { // only a stall of the machine may hide the change
 				t.Fatal("the replay ended before the pause, without the change")
 			}
 			return found
@@ -52,7 +52,7 @@ func TestReplayEndsDuringWrites(t *testing.T) {
 		case err := <-ended:
 			must(t, err)
 			return
-		case <-time.After(keyspace.ProgressEvery):
+		case <-time.After(changeset.ProgressEvery):
 			put(t, client, "a", "later")
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // The limits of a rollback, whose plan is held in memory, and whose preview must name every key.
@@ -14,19 +14,19 @@ const (
 )
 
 // plan plans a rollback of the request's scope to q.Revision, from the state at a revision (0: the current one).
-func (c *session) plan(ctx context.Context, q *request, at int64) (*keyspace.Plan, error) {
+func (c *session) plan(ctx context.Context, q *request, at int64) (*changeset.Plan, error) {
 	if q.Revision < 1 {
 		return nil, failf(kindInvalid, "Revisions start at 1. Enter a revision to roll back to.")
 	}
 	if err := c.mayChange(q.span()); err != nil {
 		return nil, err
 	}
-	scope, keys, size := keyspace.Selection{{Key: string(q.Key), Prefix: q.Prefix}}, 0, 0
-	at, err := c.store().Diff(ctx, scope, q.Revision, at, func(change keyspace.Change) error {
+	scope, keys, size := changeset.Selection{{Key: string(q.Key), Prefix: q.Prefix}}, 0, 0
+	at, err := c.store().Diff(ctx, scope, q.Revision, at, func(change changeset.Change) error {
 		if change.OnlyGainsLease() {
 			return nil
 		}
-		for _, e := range []*keyspace.Entry{change.Old, change.New} {
+		for _, e := range []*changeset.Entry{change.Old, change.New} {
 			if e != nil {
 				size += len(e.Key) + len(e.Value)
 			}
@@ -53,5 +53,5 @@ func planRollback(ctx context.Context, c *session, q *request) (any, error) {
 // rollback applies the plan that was previewed at revision q.Seen.
 func rollback(ctx context.Context, c *session, q *request) (any, error) {
 	words := planWords{"rollback", "rolled back", fmt.Sprint("revision ", q.Revision)}
-	return c.applyPreviewed(ctx, q, words, func(at int64) (*keyspace.Plan, error) { return c.plan(ctx, q, at) })
+	return c.applyPreviewed(ctx, q, words, func(at int64) (*changeset.Plan, error) { return c.plan(ctx, q, at) })
 }

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 // The limits of the view.
@@ -45,7 +45,7 @@ type leasedKey struct {
 func leasedKeyOf(kv *mvccpb.KeyValue) leasedKey {
 	k := leasedKey{Key: key(kv.Key), Value: excerpt(kv.Value), Created: kv.CreateRevision, Lease: leaseText(kv.Lease), lease: kv.Lease}
 	k.Address = addressOf(kv.Value)
-	if owner := keyspace.LockOwnerOf(kv.Value); owner != nil {
+	if owner := changeset.LockOwnerOf(kv.Value); owner != nil {
 		k.Owner, k.Host, k.Started = owner.String(), key(owner.Host).String(), owner.Started
 	}
 	return k

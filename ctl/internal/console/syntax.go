@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/fileformat"
 )
 
 // syntaxError is the first error in a value.
@@ -33,8 +33,8 @@ func checkSyntax(syntax string, data []byte) *syntaxError {
 			return &syntaxError{1 + bytes.Count(data[:max(bad.Offset-1, 0)], []byte("\n")), bad.Error()}
 		}
 	case "toml":
-		var bad *keyfile.Error
-		if err := keyfile.CheckTOML(data); errors.As(err, &bad) {
+		var bad *fileformat.Error
+		if err := fileformat.CheckTOML(data); errors.As(err, &bad) {
 			return &syntaxError{bad.Line, bad.Cause}
 		} else if err != nil {
 			return &syntaxError{0, err.Error()}
@@ -42,7 +42,7 @@ func checkSyntax(syntax string, data []byte) *syntaxError {
 	case "yaml":
 		bad, err := parseYAML(data)
 		if err != nil {
-			data = []byte(keyfile.RepairYAML(strings.ReplaceAll(string(data), "\r\n", "\n")))
+			data = []byte(fileformat.RepairYAML(strings.ReplaceAll(string(data), "\r\n", "\n")))
 			bad, err = parseYAML(data)
 		}
 		if err != nil {
@@ -58,7 +58,7 @@ func syntaxWarning(syntax string, data []byte) *syntaxError {
 	if syntax != "yaml" {
 		return nil
 	}
-	if w := keyfile.YAMLWarning(data); w != nil {
+	if w := fileformat.YAMLWarning(data); w != nil {
 		return &syntaxError{w.Line, w.Cause}
 	}
 	return nil
@@ -140,7 +140,7 @@ func guessSyntax(k key, data []byte) string {
 	if len(data) > 0 && (data[0] == '{' || data[0] == '[') && json.Valid(data) {
 		return "json"
 	}
-	if path.Ext(string(k)) != ".ini" && tomlTable().Match(data) && keyfile.CheckTOML(data) == nil {
+	if path.Ext(string(k)) != ".ini" && tomlTable().Match(data) && fileformat.CheckTOML(data) == nil {
 		return "toml"
 	}
 	var document yaml.Node

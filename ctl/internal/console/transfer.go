@@ -11,9 +11,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
-	"github.com/holdfast-db/holdfast/ctl/internal/transfer"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/fileformat"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/importexport"
 )
 
 // exportedFile is a file for the browser to save.
@@ -30,7 +30,7 @@ func exportPrefix(ctx context.Context, c *session, q *request) (any, error) {
 		return nil, err
 	}
 	var content bytes.Buffer
-	o := transfer.Export{Prefix: string(q.Key), Format: q.Format, Revision: q.Revision, Leased: q.Leased, Nested: q.Nested}
+	o := importexport.Export{Prefix: string(q.Key), Format: q.Format, Revision: q.Revision, Leased: q.Leased, Nested: q.Nested}
 	w := o.NewWriter(&content)
 	if w == nil {
 		return nil, failf(kindInvalid, "The format %q is unknown. Use json, yaml, env, properties or toml.", q.Format)
@@ -39,10 +39,10 @@ func exportPrefix(ctx context.Context, c *session, q *request) (any, error) {
 		if w.Importable() {
 			return nil
 		}
-		return failf(kindRefused, "The console exports at most %s. Choose a smaller folder, or use holdfast kv export.", transfer.Limit)
+		return failf(kindRefused, "The console exports at most %s. Choose a smaller folder, or use holdfast kv export.", importexport.Limit)
 	}
 	done, err := o.Run(ctx, c.store(), w, checkSize)
-	if errors.As(err, new(*keyfile.UnfitError)) {
+	if errors.As(err, new(*fileformat.UnfitError)) {
 		return nil, failf(kindInvalid, "This format can't hold the keys: %v.", err)
 	} else if err != nil {
 		return nil, err
@@ -58,22 +58,22 @@ func linesIn(b *strings.Builder) []string {
 
 // upload is a file to import, with its keys in their places.
 type upload struct {
-	options transfer.Import
-	target  transfer.Target
+	options importexport.Import
+	target  importexport.Target
 	notes   strings.Builder
 }
 
 // readUpload parses the request's file as "holdfast kv import" does. An empty q.Key selects an export's own prefix.
 func readUpload(q *request) (*upload, error) {
-	u := &upload{options: transfer.Import{
+	u := &upload{options: importexport.Import{
 		Prefix: string(q.Key), HasPrefix: q.Key != "", Separator: "/", Prune: q.Prune, Leased: q.Leased,
-		Format: cmp.Or(keyfile.Format(q.Parser), keyfile.Auto), Document: q.Document, Whole: string(q.Whole),
+		Format: cmp.Or(fileformat.Format(q.Parser), fileformat.Auto), Document: q.Document, Whole: string(q.Whole),
 	}}
 	if q.Strip != nil {
 		u.options.Strip, u.options.HasStrip = string(*q.Strip), true
 	}
 	switch {
-	case !slices.Contains(keyfile.Formats, u.options.Format):
+	case !slices.Contains(fileformat.Formats, u.options.Format):
 		return nil, failf(kindInvalid, "The format %q is unknown. Choose one from the list.", q.Parser)
 	case q.Whole != "" && q.Prune:
 		return nil, failf(kindInvalid, "--whole writes one key, so --prune would delete all others. Clear one of the two options.")
@@ -82,21 +82,21 @@ func readUpload(q *request) (*upload, error) {
 	if err == nil {
 		u.target, err = u.options.Place(&u.notes, file)
 	}
-	if errors.Is(err, transfer.ErrPruneAll) {
-		err = transfer.ErrPruneAll // without the advice to pass --all, which the page doesn't offer
+	if errors.Is(err, importexport.ErrPruneAll) {
+		err = importexport.ErrPruneAll // without the advice to pass --all, which the page doesn't offer
 	}
 	if err != nil {
-		return nil, failf(kindInvalid, "%s can't be imported: %v.", keyspace.Text(q.Name), err)
+		return nil, failf(kindInvalid, "%s can't be imported: %v.", changeset.Text(q.Name), err)
 	}
 	if o := &u.options; file.Prefix != "" && o.Prefix != o.Strip {
 		fmt.Fprintf(&u.notes, "The file is an export of %s, and its keys go to another folder: %q replaces %q in their names.\n",
-			keyspace.Text(file.Prefix), o.Prefix, o.Strip)
+			changeset.Text(file.Prefix), o.Prefix, o.Strip)
 	}
 	return u, nil
 }
 
 // plan plans the import from the state at a revision (0: the current one).
-func (u *upload) plan(ctx context.Context, c *session, at int64) (*keyspace.Plan, error) {
+func (u *upload) plan(ctx context.Context, c *session, at int64) (*changeset.Plan, error) {
 	for _, pruned := range u.target.Keys {
 		if err := c.mayPrune(ctx, under(key(pruned.Key))); err != nil {
 			return nil, err
@@ -122,8 +122,8 @@ func (c *session) mayPrune(ctx context.Context, s span) error {
 		return err
 	}
 	r, err := c.getSpan(ctx, s, clientv3.WithCountOnly())
-	if err == nil && r.Count > keyfile.KeysMax {
-		return failf(kindRefused, "The prefix has %d keys, and the console prunes a prefix with at most %d. Check the prefix, or use holdfast kv import.", r.Count, keyfile.KeysMax)
+	if err == nil && r.Count > fileformat.KeysMax {
+		return failf(kindRefused, "The prefix has %d keys, and the console prunes a prefix with at most %d. Check the prefix, or use holdfast kv import.", r.Count, fileformat.KeysMax)
 	}
 	return err
 }
@@ -145,7 +145,7 @@ func planImport(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if n := len(transfer.Deletions(p.Changes)); n > namesMax { // the preview must name every deleted key
+	if n := len(importexport.Deletions(p.Changes)); n > namesMax { // the preview must name every deleted key
 		return nil, failf(kindRefused, "The import would delete %d keys, and the console deletes at most %d. Check the prefix, or use holdfast kv import.", n, namesMax)
 	}
 	return importPreview{previewOf(p), p.Unchanged, linesIn(&u.notes), append([]string{}, u.target.Hazards(p, false)...)}, nil
@@ -157,5 +157,5 @@ func importFile(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.applyPreviewed(ctx, q, planWords{"import", "imported", "the file"}, func(at int64) (*keyspace.Plan, error) { return u.plan(ctx, c, at) })
+	return c.applyPreviewed(ctx, q, planWords{"import", "imported", "the file"}, func(at int64) (*changeset.Plan, error) { return u.plan(ctx, c, at) })
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/fileformat"
 )
 
 func uploadOf(prefix, name, content string) fields {
@@ -107,7 +107,7 @@ func TestImportGuards(t *testing.T) {
 	pruning["key"] = ""
 	wantFailure(t, s, "plan-import", pruning, kindInvalid, "every other key")
 	wantFailure(t, s, "plan-import", uploadOf("app/", "a.yaml", "a: 1\na: 2"), kindInvalid, "line 2")
-	wantFailure(t, s, "plan-import", uploadOf("app/", "a.yaml", strings.Repeat("x", keyfile.BytesMax+1)), kindInvalid, "32 MiB")
+	wantFailure(t, s, "plan-import", uploadOf("app/", "a.yaml", strings.Repeat("x", fileformat.BytesMax+1)), kindInvalid, "32 MiB")
 	doubled := uploadOf("app/", "a.yaml", "app: {a: 1}")
 	wantFailure(t, s, "plan-import", doubled, kindInvalid, "already begins")
 	doubled["strip"] = "app/"

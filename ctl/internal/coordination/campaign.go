@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -19,7 +19,7 @@ import (
 const enclosingKeysMax = 256
 
 // isLockValue reports whether a key of a queue contends for a lock. Clients other than lock store no value.
-func isLockValue(value []byte) bool { return len(value) == 0 || keyspace.LockOwnerOf(value) != nil }
+func isLockValue(value []byte) bool { return len(value) == 0 || changeset.LockOwnerOf(value) != nil }
 
 // nameOf returns the name before a key's last slash, and whether the key is a candidate in the election of that name.
 func nameOf(kv *mvccpb.KeyValue) (name string, candidate bool) {
@@ -135,11 +135,11 @@ func (c *cluster) readElection(ctx context.Context, name string, revision int64)
 
 func sharedQueueError(name, other string) error {
 	return cli.ExitWith(cli.ExitData, fmt.Errorf("the name %s is in use, and would share its queue with the election %s: choose names of which neither is below the other",
-		keyspace.Text(other), keyspace.Text(name)))
+		changeset.Text(other), changeset.Text(name)))
 }
 
 func unleasedError(kv *mvccpb.KeyValue) error {
-	return cli.ExitWith(cli.ExitData, errors.New("the election is blocked by "+keyspace.Text(string(kv.Key))+unleasedAdvice))
+	return cli.ExitWith(cli.ExitData, errors.New("the election is blocked by "+changeset.Text(string(kv.Key))+unleasedAdvice))
 }
 
 // checkLeader fails if the oldest key below an election's name is no key of that election.

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -205,7 +205,7 @@ func (c *cluster) refused(err error) bool {
 }
 
 // await calls check after each change in scopes and at least every pollEvery, until check is done or fails.
-func (c *cluster) await(ctx context.Context, scopes keyspace.Selection, check func() (done bool, err error)) error {
+func (c *cluster) await(ctx context.Context, scopes changeset.Selection, check func() (done bool, err error)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	changed := make(chan struct{}, 1)
@@ -230,7 +230,7 @@ func (c *cluster) await(ctx context.Context, scopes keyspace.Selection, check fu
 }
 
 // watch signals the start of a watch and each change, until the watch fails or another member is preferred.
-func (c *cluster) watch(ctx context.Context, scope keyspace.Scope, changed chan<- struct{}) {
+func (c *cluster) watch(ctx context.Context, scope changeset.Scope, changed chan<- struct{}) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	i := c.preferred.Load()

@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -108,9 +108,9 @@ func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen, vacan
 	case err != nil:
 		return err
 	case listen:
-		return c.await(ctx, keyspace.Selection{{Key: name + "/", Prefix: true}}, func() (bool, error) { return false, report(send(ctx, c, read)) })
+		return c.await(ctx, changeset.Selection{{Key: name + "/", Prefix: true}}, func() (bool, error) { return false, report(send(ctx, c, read)) })
 	case last == nil:
-		return fmt.Errorf("the election %s has no leader: --listen waits for a leader", keyspace.Text(name))
+		return fmt.Errorf("the election %s has no leader: --listen waits for a leader", changeset.Text(name))
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -61,7 +61,7 @@ func withOneHolder(queue []*mvccpb.KeyValue) []*mvccpb.KeyValue {
 		return queue
 	}
 	for i, kv := range queue[:2] {
-		if owner := keyspace.LockOwnerOf(kv.Value); owner != nil && owner.HeldUntil.IsZero() {
+		if owner := changeset.LockOwnerOf(kv.Value); owner != nil && owner.HeldUntil.IsZero() {
 			return slices.Delete(queue, i, i+1)
 		}
 	}

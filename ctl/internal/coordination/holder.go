@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -63,9 +63,9 @@ func (h *holder) checkFlags(hasCommand bool) error {
 	return nil
 }
 
-func (h *holder) owner() keyspace.LockOwner {
+func (h *holder) owner() changeset.LockOwner {
 	host, _ := os.Hostname() // an unknown name doesn't prevent locking
-	return keyspace.LockOwner{Host: host, PID: os.Getpid(), Started: h.started.UTC().Truncate(time.Second)}
+	return changeset.LockOwner{Host: host, PID: os.Getpid(), Started: h.started.UTC().Truncate(time.Second)}
 }
 
 func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
@@ -114,7 +114,7 @@ func (h *holder) hold(ctx context.Context, c *cluster) error {
 		return h.abandon(s)
 	case err := <-acquired:
 		if err = cmp.Or(context.Cause(ctx), err); errors.Is(err, errKeyGone) || errors.Is(err, rpctypes.ErrLeaseNotFound) {
-			return cli.ExitWith(exitLost, fmt.Errorf("lost the place in the queue of %s: %w; run the command again", keyspace.Text(h.name), errKeyGone))
+			return cli.ExitWith(exitLost, fmt.Errorf("lost the place in the queue of %s: %w; run the command again", changeset.Text(h.name), errKeyGone))
 		}
 		if err != nil {
 			return err
@@ -190,14 +190,14 @@ func (h *holder) whyNoRenewal() error {
 }
 
 func (h *holder) lost(cause error) error {
-	return cli.ExitWith(exitLost, fmt.Errorf("lost %s: %w", keyspace.Text(h.name), cause))
+	return cli.ExitWith(exitLost, fmt.Errorf("lost %s: %w", changeset.Text(h.name), cause))
 }
 
 // printHolder prints the key and, for an election, the value on a second line, as etcdctl does.
 func printHolder(out *cli.Printer, key, value []byte, token int64, election bool) error {
-	text := keyspace.Text(string(key))
+	text := changeset.Text(string(key))
 	if election {
-		text += "\n" + keyspace.Text(string(value))
+		text += "\n" + changeset.Text(string(value))
 	}
 	return out.Print(struct {
 		cli.JSONKey

@@ -16,8 +16,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/guard"
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -134,7 +134,7 @@ func (f *leaseFlags) timeToLive(ctx context.Context, c *clientv3.Client) error {
 	lines := []string{fmt.Sprintf("lease %v has %ds of %ds left", f.id, resp.TTL, resp.GrantedTTL)}
 	slices.SortFunc(resp.Keys, bytes.Compare)
 	for _, key := range resp.Keys {
-		row.Keys, lines = append(row.Keys, cli.KeyOf(key)), append(lines, keyspace.Text(string(key)))
+		row.Keys, lines = append(row.Keys, cli.KeyOf(key)), append(lines, changeset.Text(string(key)))
 	}
 	return f.out.Print(row, "%s\n", strings.Join(lines, "\n"))
 }
@@ -159,7 +159,7 @@ func (f *leaseFlags) printLeases(ctx context.Context, c *clientv3.Client) error 
 	if err != nil {
 		return err
 	}
-	if !f.out.JSON && guard.IsTerminal(f.out.W) {
+	if !f.out.JSON && safeguard.IsTerminal(f.out.W) {
 		return f.describeLeases(ctx, c, resp.Leases)
 	}
 	for _, l := range resp.Leases {

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 )
 
 var errKeyGone = errors.New("the key was deleted, or its lease has expired or was revoked")
@@ -85,7 +85,7 @@ func (p *place) exists() clientv3.Cmp {
 
 // awaitDeletion returns nil once the key with that create revision no longer exists.
 func (c *cluster) awaitDeletion(ctx context.Context, key string, created int64) error {
-	return c.await(ctx, keyspace.Selection{{Key: key}}, func() (bool, error) {
+	return c.await(ctx, changeset.Selection{{Key: key}}, func() (bool, error) {
 		current, err := send(ctx, c, getFirst(key))
 		return current.GetCreateRevision() != created, err
 	})

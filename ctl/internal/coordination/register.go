@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
@@ -269,7 +269,7 @@ func (r *registration) keep(ctx context.Context) {
 	renewals.Go(func() {
 		r.monitor(alive, "renew the lease", lose, func() error { return l.keepAlive(alive, r.cluster) })
 	})
-	_ = r.cluster.await(alive, keyspace.Selection{{Key: r.key}}, func() (bool, error) {
+	_ = r.cluster.await(alive, changeset.Selection{{Key: r.key}}, func() (bool, error) {
 		err := r.claim(alive, false)
 		ended := errors.Is(err, rpctypes.ErrLeaseNotFound) || alive.Err() != nil
 		if !ended {
@@ -336,9 +336,9 @@ func (r *registration) read(ctx context.Context) (*mvccpb.KeyValue, error) {
 
 // report logs a change of the state: the reason why the service is not registered, or nil.
 func (r *registration) report(obstacle error) {
-	state := "registered " + keyspace.Text(r.key)
+	state := "registered " + changeset.Text(r.key)
 	if obstacle != nil {
-		state = fmt.Sprintf("%s is not registered, and register will keep trying: %v", keyspace.Text(r.key), r.ExplainRefusal(obstacle))
+		state = fmt.Sprintf("%s is not registered, and register will keep trying: %v", changeset.Text(r.key), r.ExplainRefusal(obstacle))
 	}
 	if state != r.state {
 		r.state = state

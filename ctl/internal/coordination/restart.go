@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
@@ -63,7 +63,7 @@ func (r *Restarter) CheckFlags() error {
 
 // Run supervises the command until the command exits by itself or after a signal. read returns the settings in scopes
 // at one revision, and may be called concurrently. An error before the first start is final, because the flags may be wrong.
-func (r *Restarter) Run(cmd *cobra.Command, flags *conn.Flags, scopes keyspace.Selection, read func(context.Context, keyspace.Store) (Settings, error)) (err error) {
+func (r *Restarter) Run(cmd *cobra.Command, flags *conn.Flags, scopes changeset.Selection, read func(context.Context, changeset.Store) (Settings, error)) (err error) {
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
 	r.link = platform.ParentLink()
@@ -75,7 +75,7 @@ func (r *Restarter) Run(cmd *cobra.Command, flags *conn.Flags, scopes keyspace.S
 	}
 	defer c.close()
 	load := func(ctx context.Context, client *clientv3.Client) (Settings, error) {
-		return read(ctx, keyspace.Store{Client: client, Timeout: flags.Timeout})
+		return read(ctx, changeset.Store{Client: client, Timeout: flags.Timeout})
 	}
 	settings, err := sendFirst(ctx, c, load)
 	if err != nil {
@@ -102,7 +102,7 @@ func (r *Restarter) Run(cmd *cobra.Command, flags *conn.Flags, scopes keyspace.S
 
 // follow keeps r.latest current, until ctx ends. Events only prompt a read, so the settings of several scopes always have
 // one revision, and an outage, a compaction or a restore can't hide a change.
-func (r *Restarter) follow(ctx context.Context, c *cluster, scopes keyspace.Selection, load request[Settings]) {
+func (r *Restarter) follow(ctx context.Context, c *cluster, scopes changeset.Selection, load request[Settings]) {
 	var reported string
 	_ = c.await(ctx, scopes, func() (bool, error) {
 		ctxtime.Sleep(ctx, settleTime)

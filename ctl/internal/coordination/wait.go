@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -62,26 +62,26 @@ func (h *holder) waitBehind(ctx context.Context, at position) error {
 	}
 	err := h.cluster.awaitDeletion(limited, string(at.ahead.Key), at.ahead.CreateRevision)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: gave up after --wait %v behind %v", keyspace.Text(h.name), h.wait.Duration, at))
+		return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: gave up after --wait %v behind %v", changeset.Text(h.name), h.wait.Duration, at))
 	}
 	return err
 }
 
 func (h *holder) taken(at position) error {
-	return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: not waiting behind %v", keyspace.Text(h.name), at))
+	return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: not waiting behind %v", changeset.Text(h.name), at))
 }
 
 // String describes the preceding key and the holder, for a place that isn't the first.
 func (at position) String() string {
-	text := keyspace.Text(string(at.ahead.Key))
+	text := changeset.Text(string(at.ahead.Key))
 	if at.ahead.Lease == 0 {
 		text += unleasedAdvice
 	}
-	if owner := keyspace.LockOwnerOf(at.first.Value); owner != nil {
+	if owner := changeset.LockOwnerOf(at.first.Value); owner != nil {
 		return text + "; the holder is " + owner.String()
 	}
 	if at.first.CreateRevision != at.ahead.CreateRevision {
-		return text + "; the holder is " + keyspace.Text(string(at.first.Key))
+		return text + "; the holder is " + changeset.Text(string(at.first.Key))
 	}
 	return text
 }
@@ -92,7 +92,7 @@ type queueRow struct {
 	cli.JSONKey
 	CreateRevision int64       `json:"create_revision"`
 	Lease          cli.LeaseID `json:"lease_id,omitempty"`
-	*keyspace.LockOwner
+	*changeset.LockOwner
 }
 
 // listQueue prints the holder of a lock, and then its waiters in order.
@@ -111,20 +111,20 @@ func listQueue(cmd *cobra.Command, f *conn.ClientFlags, name string) error {
 		return err
 	}
 	if len(resp.Kvs) == 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s is free\n", keyspace.Text(name))
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s is free\n", changeset.Text(name))
 	}
 	for i, kv := range withOneHolder(resp.Kvs) {
 		role, detail := "holder", ""
 		if i > 0 {
 			role = "waiter"
 		}
-		row := queueRow{i, cli.KeyOf(kv.Key), kv.CreateRevision, cli.LeaseID(kv.Lease), keyspace.LockOwnerOf(kv.Value)}
+		row := queueRow{i, cli.KeyOf(kv.Key), kv.CreateRevision, cli.LeaseID(kv.Lease), changeset.LockOwnerOf(kv.Value)}
 		if kv.Lease == 0 {
 			detail = unleasedAdvice
 		} else if row.LockOwner != nil {
 			detail = "  " + row.LockOwner.String()
 		}
-		if err := out.Print(row, "%s  %s%s\n", role, keyspace.Text(string(kv.Key)), detail); err != nil {
+		if err := out.Print(row, "%s  %s%s\n", role, changeset.Text(string(kv.Key)), detail); err != nil {
 			return err
 		}
 	}

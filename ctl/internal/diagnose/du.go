@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/guard"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
@@ -54,7 +54,7 @@ func newDu() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return out.Print(usage, "%s", usageText(usage, guard.CommandLine(cmd, &f.Flags, "compaction --keep 0", nil, nil)))
+		return out.Print(usage, "%s", usageText(usage, safeguard.CommandLine(cmd, &f.Flags, "compaction --keep 0", nil, nil)))
 	})
 	return cmd
 }
