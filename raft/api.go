@@ -22,10 +22,10 @@ type Config struct {
 	ID          NodeID
 	Incarnation Incarnation
 	// Boot is the number of times that this member has started, counting the current start. It is part of
-	// every [ReadID] and [Life], which keeps them distinct across restarts.
+	// every [ReadID] and [Epoch], which keeps them distinct across restarts.
 	Boot uint64
 	// Nonce is a random number that the driver chooses at each start. Peers use it to detect that this
-	// member's disk was rolled back, that is, replaced with an older copy (see [Life]). If Nonce is 0, peers
+	// member's disk was rolled back, that is, replaced with an older copy (see [Epoch]). If Nonce is 0, peers
 	// cannot detect a rollback of this member.
 	Nonce uint64
 	// Lineages gives the cluster a [Lineage], a random ID that distinguishes it from other clusters bootstrapped
@@ -126,8 +126,8 @@ type DiskState struct {
 	// Tail holds the newest entries, which must be contiguous and end at Last. It may be empty.
 	Tail []Entry
 	// Peers records how much durable state each peer is known to have had, so that this member can detect a
-	// peer that restarts with less. It is the last result of [Node.PeerMarks] that the driver stored.
-	Peers []PeerMark
+	// peer that restarts with less. It is the last result of [Node.HighWaterMarks] that the driver stored.
+	Peers []HighWaterMark
 	// Stamps lists the stamps stored in the snapshot and in the entries after it. A [Stamp] is a random value
 	// that identifies the leader of a term.
 	Stamps Stamps

@@ -7,7 +7,7 @@ import (
 )
 
 func TestConfirmedBy(t *testing.T) {
-	life := raft.Life{Boot: 1, Nonce: 7}
+	life := raft.Epoch{Boot: 1, Nonce: 7}
 	valid := raft.Confirmation{Term: 2, Nonce: life.Nonce}
 	for _, c := range []struct {
 		name            string
@@ -29,9 +29,9 @@ func TestConfirmedBy(t *testing.T) {
 		disk.Snapshot.Config.Config = voters(c.voters, 1)
 		s := newSingleNode(t, disk)
 		s.lead(c.voters)
-		s.receive(c.from, raft.Message{Type: raft.HeartbeatReply, Term: 2, Life: life})
+		s.receive(c.from, raft.Message{Type: raft.HeartbeatReply, Term: 2, Epoch: life})
 		for id := raft.NodeID(2); c.committed && id <= 3; id++ {
-			s.receive(id, raft.Message{Type: raft.AppendEntriesReply, Term: 2, Match: 2, Life: life})
+			s.receive(id, raft.Message{Type: raft.AppendEntriesReply, Term: 2, Match: 2, Epoch: life})
 		}
 		index, got := s.node.ConfirmedBy(c.from, c.confirmation)
 		if got != c.want || got && index != 2 {

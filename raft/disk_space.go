@@ -10,20 +10,20 @@ import "slices"
 // more entries. In return, the leader sets Reject in each Heartbeat to such a member while the
 // other members form a quorum that has space.
 
-// SetNoRoom sets whether this member's disk is nearly full.
-func (n *Node) SetNoRoom(noRoom bool) { n.noRoom = noRoom }
+// SetLowSpace sets whether this member's disk is nearly full.
+func (n *Node) SetLowSpace(noRoom bool) { n.noRoom = noRoom }
 
-// ShortOfRoom reports whether commits will soon stall for lack of disk space. That is the case if some
+// QuorumLacksSpace reports whether commits will soon stall for lack of disk space. That is the case if some
 // member's disk is nearly full, and the reachable members with free space do not form a quorum. Only a leader
 // knows about its peers' disks, from their heartbeat responses. Any other member considers only its own disk.
-func (n *Node) ShortOfRoom() bool {
+func (n *Node) QuorumLacksSpace() bool {
 	full := n.noRoom || n.role == Leader && slices.ContainsFunc(n.leaderState.progress, func(p *progress) bool { return p.noRoom })
 	return full && !n.quorumHasRoom(!n.noRoom, func(*progress) bool { return true })
 }
 
-// OthersSuffice reports whether this member is the leader and its reachable peers with free space
+// PeersHaveQuorum reports whether this member is the leader and its reachable peers with free space
 // form a quorum without it. Entries can then be committed without the leader's disk.
-func (n *Node) OthersSuffice() bool { return n.quorumHasRoom(false, (*progress).replied) }
+func (n *Node) PeersHaveQuorum() bool { return n.quorumHasRoom(false, (*progress).replied) }
 
 // OthersHaveRoom reports whether this member is a follower whose disk is nearly full, and the leader's last heartbeat said
 // that a quorum has space. Entries can then be committed without this member's disk.

@@ -114,11 +114,11 @@ func (n *Node) screenSender(m *Message) bool {
 	case !accepted && !m.Type.fromLeader() && !n.mayBeRebound(m):
 		n.onWrongIncarnation(m)
 		return false
-	case accepted && !n.checkLife(m):
+	case accepted && !n.checkEpoch(m):
 		n.disown(m)
 		return false
 	}
-	return m.Type != Announce // an Announce needs nothing beyond checkLife above
+	return m.Type != Announce // an Announce needs nothing beyond checkEpoch above
 }
 
 // screenLeader reports whether the caller should continue to process m. It rejects a leader's message if the
@@ -220,7 +220,7 @@ func (n *Node) checkMessage(m *Message) Reason {
 		m.Unsynced && !m.Type.mayBeUnsynced(),
 		m.Term > termMax || m.LogEnd.Term > m.Term,
 		max(m.LogEnd.Index, m.Prev.Index, m.Commit, m.Match, m.RejectedPrev.Index, m.Hint.Index) > indexMax,
-		m.Life.Term > termMax || m.Life.Last > indexMax:
+		m.Epoch.Term > termMax || m.Epoch.Last > indexMax:
 		return ReasonMalformed
 	}
 	ok := true

@@ -284,23 +284,23 @@
 // # Extension: detecting rolled-back disks (rollback.go)
 //
 // An incarnation reveals a wiped disk, but not a disk restored from an older copy.
-// Messages therefore carry the sender's [Life]: a boot counter, a nonce for that
+// Messages therefore carry the sender's [Epoch]: a boot counter, a nonce for that
 // boot, and the durable term and last index found at boot. Each member persists a
-// [PeerMark] for every peer: the peer's latest Life and the highest term and index
+// [HighWaterMark] for every peer: the peer's latest Epoch and the highest term and index
 // that the peer has acknowledged or, as leader, reported durable.
 //
-// A later Life that starts below the mark, or two Lives with the same boot counter,
+// A later Epoch that starts below the mark, or two Lives with the same boot counter,
 // prove a rollback. From then on no vote or acknowledgement of that incarnation
 // counts, including earlier acknowledgements. A Disown message informs the member,
-// which halts and asks its driver to shut it down. A message from an earlier Life
+// which halts and asks its driver to shut it down. A message from an earlier Epoch
 // is also dropped and gets a Disown, but it proves nothing, because it may merely be
-// delayed. A member announces its Life to all peers on its first tick.
+// delayed. A member announces its Epoch to all peers on its first tick.
 //
 // Only a leader learns a follower's position. A follower's rollback can therefore
 // stay undetected while that leader is unreachable, and a single rolled-back disk
 // can then complete a quorum that lacks a committed entry.
 //
-// The driver persists a mark's index once per second, and a new Life, a new term or a
+// The driver persists a mark's index once per second, and a new Epoch, a new term or a
 // detected rollback immediately. The Node uses a mark without waiting for that write.
 //
 // # Extension: divergent histories (lineage.go, stamp.go, peer_reports.go, conflict.go)

@@ -180,7 +180,7 @@ const (
 	// ReasonTold: the removed member has acknowledged its removal.
 	ReasonTold
 	// ReasonForgotten: a member's disk has lost state that the member had acknowledged, or the
-	// message comes from an earlier run of the sender's process (see [Life]).
+	// message comes from an earlier run of the sender's process (see [Epoch]).
 	ReasonForgotten
 	// ReasonOtherLineage: the sender belongs to another cluster history (see [Lineage]).
 	ReasonOtherLineage

@@ -161,9 +161,9 @@ func TestRejoinedCandidateGetsVote(t *testing.T) {
 func TestLeaderIsHeldToItsDurableIndex(t *testing.T) {
 	for last, want := range map[Index]bool{8: true, 9: false} {
 		n := witness(t, nil)
-		n.Receive(Message{Type: AppendEntries, From: 2, To: 1, Incarnation: 102, Term: 2, Life: Life{Boot: 1, Nonce: 1},
+		n.Receive(Message{Type: AppendEntries, From: 2, To: 1, Incarnation: 102, Term: 2, Epoch: Epoch{Boot: 1, Nonce: 1},
 			Prev: EntryID{2, 9}, Entries: []Entry{{Term: 2, Index: 10, Type: EntryCommand}}, Commit: 10, Match: 9})
-		n.Receive(Message{Type: Announce, From: 2, To: 1, Incarnation: 102, Term: 2, Life: Life{Boot: 2, Nonce: 2, Term: 2, Last: last}})
+		n.Receive(Message{Type: Announce, From: 2, To: 1, Incarnation: 102, Term: 2, Epoch: Epoch{Boot: 2, Nonce: 2, Term: 2, Last: last}})
 		if got := n.peerMarks.rolledBack(2); got != want {
 			t.Errorf("restart with %d entries: disowned %t", last, got)
 		}

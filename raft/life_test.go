@@ -8,7 +8,7 @@ import (
 
 // remembering is member 1 of three; it remembers of member 2: start 4, term 7,
 // entry 50 acknowledged there.
-func remembering(t *testing.T, peers ...PeerMark) *Node {
+func remembering(t *testing.T, peers ...HighWaterMark) *Node {
 	t.Helper()
 	n, err := New(Config{
 		ID: 1, Incarnation: 101, Boot: 2, Nonce: 12, ElectionTicks: 10, HeartbeatTicks: 2, Rand: rand.New(rand.NewPCG(1, 1)),
@@ -21,7 +21,7 @@ func remembering(t *testing.T, peers ...PeerMark) *Node {
 	return n
 }
 
-var mark2 = PeerMark{ID: 2, Incarnation: 102, Boot: 4, Nonce: 44, Term: 7, Match: 50}
+var mark2 = HighWaterMark{ID: 2, Incarnation: 102, Boot: 4, Nonce: 44, Term: 7, Match: 50}
 
 func sentBy(n *Node, kind MessageType) (list []Message) {
 	for _, m := range n.Output(Credit{}).Send {
@@ -35,24 +35,24 @@ func sentBy(n *Node, kind MessageType) (list []Message) {
 // TestAdmit: which life counts, told what is remembered.
 func TestAdmit(t *testing.T) {
 	for name, c := range map[string]struct {
-		life    Life
+		life    Epoch
 		admit   bool
 		forgets bool // for good
 	}{
-		"the same life":                          {Life{Boot: 4, Nonce: 44, Term: 6, Last: 10}, true, false},
-		"a late message of an earlier life":      {Life{Boot: 3, Nonce: 33, Term: 6, Last: 9}, false, false},
-		"the next life, all there":               {Life{Boot: 5, Nonce: 55, Term: 7, Last: 50}, true, false},
-		"the next life, a later term, cut":       {Life{Boot: 5, Nonce: 55, Term: 8, Last: 20}, true, false},
-		"the next life, a lower term":            {Life{Boot: 5, Nonce: 55, Term: 6, Last: 90}, false, true},
-		"the next life, an entry short":          {Life{Boot: 5, Nonce: 55, Term: 7, Last: 49}, false, true},
-		"a copy that counts as far":              {Life{Boot: 4, Nonce: 45, Term: 7, Last: 50}, false, true},
-		"a copy of long ago":                     {Life{Boot: 2, Nonce: 20, Term: 1, Last: 1}, false, false},
-		"a message that tells of no life":        {Life{}, true, false},
-		"a life much later, with all and more":   {Life{Boot: 9, Nonce: 99, Term: 9, Last: 99}, true, false},
-		"a life much later, that lacks an entry": {Life{Boot: 9, Nonce: 99, Term: 7, Last: 3}, false, true},
+		"the same life":                          {Epoch{Boot: 4, Nonce: 44, Term: 6, Last: 10}, true, false},
+		"a late message of an earlier life":      {Epoch{Boot: 3, Nonce: 33, Term: 6, Last: 9}, false, false},
+		"the next life, all there":               {Epoch{Boot: 5, Nonce: 55, Term: 7, Last: 50}, true, false},
+		"the next life, a later term, cut":       {Epoch{Boot: 5, Nonce: 55, Term: 8, Last: 20}, true, false},
+		"the next life, a lower term":            {Epoch{Boot: 5, Nonce: 55, Term: 6, Last: 90}, false, true},
+		"the next life, an entry short":          {Epoch{Boot: 5, Nonce: 55, Term: 7, Last: 49}, false, true},
+		"a copy that counts as far":              {Epoch{Boot: 4, Nonce: 45, Term: 7, Last: 50}, false, true},
+		"a copy of long ago":                     {Epoch{Boot: 2, Nonce: 20, Term: 1, Last: 1}, false, false},
+		"a message that tells of no life":        {Epoch{}, true, false},
+		"a life much later, with all and more":   {Epoch{Boot: 9, Nonce: 99, Term: 9, Last: 99}, true, false},
+		"a life much later, that lacks an entry": {Epoch{Boot: 9, Nonce: 99, Term: 7, Last: 3}, false, true},
 	} {
 		n := remembering(t, mark2)
-		n.Receive(Message{Type: RequestPreVote, From: 2, To: 1, Incarnation: 102, Term: 9, LogEnd: EntryID{Term: 7, Index: 99}, Life: c.life})
+		n.Receive(Message{Type: RequestPreVote, From: 2, To: 1, Incarnation: 102, Term: 9, LogEnd: EntryID{Term: 7, Index: 99}, Epoch: c.life})
 		out := n.Output(Credit{})
 		granted := slices.ContainsFunc(out.Send, func(m Message) bool { return m.Type == RequestPreVoteReply && !m.Reject })
 		told := slices.ContainsFunc(out.Send, func(m Message) bool {
@@ -62,10 +62,10 @@ func TestAdmit(t *testing.T) {
 			t.Errorf("%s: granted %v, told %v, disowned %v; mark %s", name, granted, told, n.peerMarks.rolledBack(2), n.peerMarks.find(2))
 		}
 		// What was found out is kept, also over this member's own start.
-		list, _, _ := n.PeerMarks()
+		list, _, _ := n.HighWaterMarks()
 		again := remembering(t, list...)
 		again.Receive(Message{Type: RequestPreVote, From: 2, To: 1, Incarnation: 102, Term: 20, LogEnd: EntryID{Term: 19, Index: 99},
-			Life: Life{Boot: 10, Nonce: 100, Term: 19, Last: 99}})
+			Epoch: Epoch{Boot: 10, Nonce: 100, Term: 19, Last: 99}})
 		if got := len(sentBy(again, RequestPreVoteReply)) == 1; got == c.forgets {
 			t.Errorf("%s: a later life of it is heard: %v", name, got)
 		}
@@ -74,9 +74,9 @@ func TestAdmit(t *testing.T) {
 
 // TestMarksRise: what is remembered is what was durable there, and no more.
 func TestMarksRise(t *testing.T) {
-	life := Life{Boot: 1, Nonce: 5}
+	life := Epoch{Boot: 1, Nonce: 5}
 	from2 := func(m Message) Message {
-		m.From, m.To, m.Incarnation, m.Life = 2, 1, 102, life
+		m.From, m.To, m.Incarnation, m.Epoch = 2, 1, 102, life
 		return m
 	}
 	n := remembering(t)
@@ -106,7 +106,7 @@ func TestMarksRise(t *testing.T) {
 	}
 	// Another incarnation is another disk: it owes nothing.
 	m := from2(Message{Type: HeartbeatReply, Term: 1})
-	m.Incarnation, m.Life = 103, Life{Boot: 1, Nonce: 6}
+	m.Incarnation, m.Epoch = 103, Epoch{Boot: 1, Nonce: 6}
 	n.firstSeen = nil // as after a start: nobody is bound
 	n.Receive(m)
 	if p := n.peerMarks.find(2); p.Incarnation != 103 || p.Term != 1 || p.Match != 0 {
@@ -119,7 +119,7 @@ func TestMarksRise(t *testing.T) {
 func TestDisowned(t *testing.T) {
 	n := remembering(t)
 	told := Message{Type: Disown, From: 2, To: 1, Incarnation: 102, Term: 1,
-		Fence: &Fence{Nonce: 11, Mark: PeerMark{ID: 1, Incarnation: 101, Boot: 3, Term: 9, Match: 4}}}
+		Fence: &Fence{Nonce: 11, Mark: HighWaterMark{ID: 1, Incarnation: 101, Boot: 3, Term: 9, Match: 4}}}
 	n.Receive(told)
 	if out := n.Output(Credit{}); out.Fenced != nil {
 		t.Fatal("it was another life that was meant")
@@ -127,7 +127,7 @@ func TestDisowned(t *testing.T) {
 	told.Fence = &Fence{Nonce: 12, Mark: told.Fence.Mark}
 	n.Receive(told)
 	f := n.Output(Credit{}).Fenced
-	if f == nil || f.By != 2 || f.Mark.Boot != 3 || f.Life.Boot != 2 || f.Life.Term != 7 {
+	if f == nil || f.By != 2 || f.Mark.Boot != 3 || f.Epoch.Boot != 2 || f.Epoch.Term != 7 {
 		t.Fatalf("notice %+v", f)
 	}
 	for range 100 {
@@ -149,21 +149,21 @@ func TestAnnounce(t *testing.T) {
 	n.Tick()
 	n.Announce(3)
 	again := sentBy(n, Announce)
-	if len(first) != 2 || first[0].Life != (Life{Boot: 2, Nonce: 12, Term: 7}) || len(again) != 1 || again[0].To != 3 {
+	if len(first) != 2 || first[0].Epoch != (Epoch{Boot: 2, Nonce: 12, Term: 7}) || len(again) != 1 || again[0].To != 3 {
 		t.Errorf("announced %v, then %v", first, again)
 	}
 	other := remembering(t)
-	other.Receive(Message{Type: Announce, From: 2, To: 1, Incarnation: 102, Term: 30, Life: Life{Boot: 1, Nonce: 1}})
+	other.Receive(Message{Type: Announce, From: 2, To: 1, Incarnation: 102, Term: 30, Epoch: Epoch{Boot: 1, Nonce: 1}})
 	if other.Term() != 7 {
 		t.Error("a member that comes back makes nobody step up")
 	}
 }
 
-// A member that has lost its whole log doesn't list the leader, and must still show its Life to that leader.
+// A member that has lost its whole log doesn't list the leader, and must still show its Epoch to that leader.
 func TestLostEntriesAreAnnouncedToUnlistedLeader(t *testing.T) {
 	n := remembering(t)
 	n.Receive(Message{Type: Heartbeat, From: 4, To: 1, Incarnation: 104, Term: 7, Commit: 9})
-	if sent := sentBy(n, Announce); len(sent) != 1 || sent[0].To != 4 || sent[0].Life != n.Life() {
+	if sent := sentBy(n, Announce); len(sent) != 1 || sent[0].To != 4 || sent[0].Epoch != n.Epoch() {
 		t.Errorf("announced %v", sent)
 	}
 }
@@ -175,15 +175,15 @@ func TestLeaderForgetsAcknowledgements(t *testing.T) {
 	if n.matchOf(2) != 0 {
 		t.Fatal("nothing is acknowledged yet")
 	}
-	say := func(m Message, life Life) {
-		m.From, m.To, m.Incarnation, m.Term, m.Life = 2, 1, 102, n.Term(), life
+	say := func(m Message, life Epoch) {
+		m.From, m.To, m.Incarnation, m.Term, m.Epoch = 2, 1, 102, n.Term(), life
 		n.Receive(m)
 	}
-	say(Message{Type: AppendEntriesReply, Match: 1}, Life{Boot: 1, Nonce: 7})
+	say(Message{Type: AppendEntriesReply, Match: 1}, Epoch{Boot: 1, Nonce: 7})
 	if n.matchOf(2) != 1 {
 		t.Fatal("acknowledged, and not counted")
 	}
-	say(Message{Type: HeartbeatReply}, Life{Boot: 2, Nonce: 8, Term: n.Term(), Last: 0})
+	say(Message{Type: HeartbeatReply}, Epoch{Boot: 2, Nonce: 8, Term: n.Term(), Last: 0})
 	if n.matchOf(2) != 0 || n.acknowledgedBy(2) != 1 {
 		t.Error("the acknowledgement of a disk that forgot still counts")
 	}

@@ -100,7 +100,7 @@ func (n *Node) pushConfig(c ConfigAt) {
 func (n *Node) configChanged() {
 	n.updateLineage()
 	n.pruneFirstSeen()
-	n.prunePeerMarks()
+	n.pruneHighWaterMarks()
 	if n.role == Leader {
 		n.syncProgress()
 	}
@@ -121,7 +121,7 @@ func (n *Node) configsCommitted(before Index) {
 	for _, c := range n.configs.from(before + 1) {
 		if c.At.Index <= n.log.commit {
 			n.event(EventConfigCommitted, ReasonNone, 0, c.At.Index)
-			n.prunePeerMarks()
+			n.pruneHighWaterMarks()
 			n.updateLineage()
 		}
 	}

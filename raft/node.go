@@ -38,7 +38,7 @@ type Node struct {
 	suspicion   suspicion
 	tenure      tenure
 	firstSeen   []seenIncarnation // peers' disk IDs that the configuration does not record yet
-	life        Life
+	life        Epoch
 	peerMarks   peerMarks
 	peerReports peerReports
 	lineage     uint64 // ID of the cluster's history (see Lineage), once committed; or 0
@@ -85,7 +85,7 @@ func New(cfg Config, disk DiskState) (*Node, error) {
 	if cfg.Nonce != 0 {
 		n.ids = rand.NewPCG(cfg.Nonce, uint64(cfg.Incarnation))
 		n.reads.seq = firstReadSeq(cfg.Nonce)
-		n.life = Life{Boot: cfg.Boot, Nonce: cfg.Nonce, Term: disk.HardState.Term, Last: disk.Last}
+		n.life = Epoch{Boot: cfg.Boot, Nonce: cfg.Nonce, Term: disk.HardState.Term, Last: disk.Last}
 	}
 	n.peerMarks.load(disk.Peers, cfg.ID)
 	n.log.load(disk)
@@ -276,7 +276,7 @@ func (n *Node) send(m Message) {
 
 // fillHeader sets the fields of m that identify the sender, and the term unless m has one.
 func (n *Node) fillHeader(m Message) Message {
-	m.From, m.Incarnation, m.Life = n.cfg.ID, n.cfg.Incarnation, n.life
+	m.From, m.Incarnation, m.Epoch = n.cfg.ID, n.cfg.Incarnation, n.life
 	m.Lineage = n.lineage
 	if m.Term == 0 {
 		m.Term = n.term

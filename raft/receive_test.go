@@ -51,7 +51,7 @@ func (a *adversary) message() raft.Message {
 		Reject: a.n(3) == 0,
 	}
 	if a.n(8) == 0 {
-		m.Life = raft.Life{Boot: uint64(a.n(3)), Nonce: uint64(a.n(3)), Term: raft.Term(a.n(7)), Last: raft.Index(a.n(8))}
+		m.Epoch = raft.Epoch{Boot: uint64(a.n(3)), Nonce: uint64(a.n(3)), Term: raft.Term(a.n(7)), Last: raft.Index(a.n(8))}
 	}
 	switch m.Type {
 	case raft.RequestPreVote, raft.RequestVote:
@@ -68,7 +68,7 @@ func (a *adversary) message() raft.Message {
 	case raft.InstallSnapshot:
 		m.Snapshot = &raft.SnapshotMeta{Last: a.entryID(), Config: raft.ConfigAt{Config: a.configuration()}}
 	case raft.Disown:
-		m.Fence = &raft.Fence{Nonce: uint64(a.n(40)), Mark: raft.PeerMark{ID: 1, Incarnation: 101}}
+		m.Fence = &raft.Fence{Nonce: uint64(a.n(40)), Mark: raft.HighWaterMark{ID: 1, Incarnation: 101}}
 	case raft.ReadIndex, raft.ReadIndexReply:
 		m.Read = raft.ReadID{Node: from, Incarnation: m.Incarnation, Seq: uint64(a.n(3))}
 		m.Commit = raft.Index(a.n(9))

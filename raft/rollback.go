@@ -5,14 +5,14 @@ import (
 	"sort"
 )
 
-// Life identifies one run of a member's process, from start to exit, and records the durable term
-// and last index that the process found at startup. Every message carries its sender's Life. From
+// Epoch identifies one run of a member's process, from start to exit, and records the durable term
+// and last index that the process found at startup. Every message carries its sender's Epoch. From
 // any single message, a peer can therefore detect that the sender's disk was rolled back, that is,
 // replaced with an older copy.
 //
 // Nonce is zero in messages that the local driver creates, and in those from a member whose
 // Config.Nonce is 0. Such messages are not checked.
-type Life struct {
+type Epoch struct {
 	// Boot counts the member's starts, from 1. The driver persists it before sending any message.
 	Boot uint64
 	// Nonce is chosen at random at startup. A rolled-back disk repeats boot numbers, so two runs
@@ -23,14 +23,14 @@ type Life struct {
 	Last Index
 }
 
-// PeerMark is a high-water mark of a peer's durable state: the highest term and log index that the
+// HighWaterMark is a high-water mark of a peer's durable state: the highest term and log index that the
 // peer has reported as durable. The peer's votes and acknowledgements depend on that state. If the
 // peer later starts with less, its disk has lost data, and the peer must not count toward any
 // quorum (docs/reference/log-format.md, recovery step 11).
-type PeerMark struct {
+type HighWaterMark struct {
 	ID          NodeID
 	Incarnation Incarnation
-	// Boot and Nonce identify the latest known run of the peer's process (see [Life]). Nonce is set to 0 when
+	// Boot and Nonce identify the latest known run of the peer's process (see [Epoch]). Nonce is set to 0 when
 	// the peer's disk is found to have been replaced with an older copy. From then on, the peer is rejected
 	// for as long as it uses that disk.
 	Boot, Nonce uint64
@@ -46,7 +46,7 @@ type PeerMark struct {
 // Indexes are compared only if the terms are equal. Within a term, a member never truncates entries that it
 // has acknowledged to that term's leader, but the leader of a later term may legitimately shorten the
 // member's log.
-func (p *PeerMark) Contradicts(l Life) bool {
+func (p *HighWaterMark) Contradicts(l Epoch) bool {
 	if l.Boot <= p.Boot {
 		return l.Boot < p.Boot || l.Nonce != p.Nonce
 	}
@@ -56,9 +56,9 @@ func (p *PeerMark) Contradicts(l Life) bool {
 // peerMarks records, for each peer, the highest term and log index known to be durable on that peer. The list
 // is sorted by ID.
 type peerMarks struct {
-	list []PeerMark
+	list []HighWaterMark
 	// changes counts all modifications of list, and urgentChanges counts those that the driver
-	// should persist immediately (see Node.PeerMarks).
+	// should persist immediately (see Node.HighWaterMarks).
 	urgentChanges, changes uint64
 }
 
@@ -67,7 +67,7 @@ func (s *peerMarks) search(id NodeID) (int, bool) {
 	return k, k < len(s.list) && s.list[k].ID == id
 }
 
-func (s *peerMarks) find(id NodeID) *PeerMark {
+func (s *peerMarks) find(id NodeID) *HighWaterMark {
 	if k, ok := s.search(id); ok {
 		return &s.list[k]
 	}
@@ -80,9 +80,9 @@ func (s *peerMarks) rolledBack(id NodeID) bool {
 	return p != nil && p.Nonce == 0
 }
 
-// load restores the PeerMarks that the driver persisted in an earlier run. It skips any mark for `own`, this
+// load restores the HighWaterMarks that the driver persisted in an earlier run. It skips any mark for `own`, this
 // member's ID. The driver stores such a mark only to remember that a peer has rejected this member's disk.
-func (s *peerMarks) load(stored []PeerMark, own NodeID) {
+func (s *peerMarks) load(stored []HighWaterMark, own NodeID) {
 	for _, p := range stored {
 		if p.ID == own {
 			continue
@@ -93,15 +93,15 @@ func (s *peerMarks) load(stored []PeerMark, own NodeID) {
 	}
 }
 
-// checkLife reports whether to accept m. It detects a rollback of the sender's disk by comparing the sender's
-// state at startup (m.Life) with the high-water mark of its durable state ([PeerMark]). It also updates the
+// checkEpoch reports whether to accept m. It detects a rollback of the sender's disk by comparing the sender's
+// state at startup (m.Epoch) with the high-water mark of its durable state ([HighWaterMark]). It also updates the
 // mark. The caller has already verified the sender's disk ID.
 //
 // Either of two observations proves a rollback: two different runs of the sender's process have the same boot
 // number, or a later run started with less durable state than the mark shows. A message from an earlier run
 // is rejected too, but it proves nothing, because it may merely be delayed.
-func (n *Node) checkLife(m *Message) bool {
-	if m.Life.Nonce == 0 {
+func (n *Node) checkEpoch(m *Message) bool {
+	if m.Epoch.Nonce == 0 {
 		return true
 	}
 	if _, ok := n.config().Find(m.From); !ok {
@@ -109,23 +109,23 @@ func (n *Node) checkLife(m *Message) bool {
 	}
 	k, ok := n.peerMarks.search(m.From)
 	if !ok {
-		n.peerMarks.list = slices.Insert(n.peerMarks.list, k, PeerMark{ID: m.From})
+		n.peerMarks.list = slices.Insert(n.peerMarks.list, k, HighWaterMark{ID: m.From})
 	}
 	p := &n.peerMarks.list[k]
 	switch {
 	case p.Incarnation != m.Incarnation:
-		*p = PeerMark{ID: m.From, Incarnation: m.Incarnation, Boot: m.Life.Boot, Nonce: m.Life.Nonce, Term: m.Life.Term}
+		*p = HighWaterMark{ID: m.From, Incarnation: m.Incarnation, Boot: m.Epoch.Boot, Nonce: m.Epoch.Nonce, Term: m.Epoch.Term}
 		n.peerMarks.noteUrgentChange()
-	case p.Nonce == 0 || m.Life.Boot < p.Boot:
+	case p.Nonce == 0 || m.Epoch.Boot < p.Boot:
 		return false
-	case p.Contradicts(m.Life):
+	case p.Contradicts(m.Epoch):
 		p.Nonce = 0
 		n.peerMarks.noteUrgentChange()
 		n.event(EventMemberForgot, ReasonForgotten, m.From, p.Match)
 		return false
-	case m.Life.Boot > p.Boot:
-		p.Boot, p.Nonce = m.Life.Boot, m.Life.Nonce
-		n.peerMarks.raise(p, m.Life.Term, 0)
+	case m.Epoch.Boot > p.Boot:
+		p.Boot, p.Nonce = m.Epoch.Boot, m.Epoch.Nonce
+		n.peerMarks.raise(p, m.Epoch.Term, 0)
 		n.peerMarks.noteUrgentChange()
 	}
 	n.peerMarks.observe(p, m)
@@ -139,7 +139,7 @@ func (n *Node) checkLife(m *Message) bool {
 // acknowledgement proves its match index. A leader sends no acknowledgements, so it reports its own
 // durable index in m.Match. The entries that a leader sends prove nothing, because it sends them
 // before they are durable.
-func (s *peerMarks) observe(p *PeerMark, m *Message) {
+func (s *peerMarks) observe(p *HighWaterMark, m *Message) {
 	switch {
 	case m.Unsynced:
 	case m.Type == RequestPreVote, m.Type == RequestPreVoteReply && !m.Reject:
@@ -150,7 +150,7 @@ func (s *peerMarks) observe(p *PeerMark, m *Message) {
 	}
 }
 
-func (s *peerMarks) raise(p *PeerMark, term Term, match Index) {
+func (s *peerMarks) raise(p *HighWaterMark, term Term, match Index) {
 	switch {
 	case term > p.Term:
 		p.Term, p.Match = term, match
@@ -166,35 +166,35 @@ func (s *peerMarks) noteUrgentChange() {
 	s.changes++
 }
 
-// prunePeerMarks discards the records of durable state ([PeerMark]) of removed members, whose IDs may be
+// pruneHighWaterMarks discards the records of durable state ([HighWaterMark]) of removed members, whose IDs may be
 // reused with new disks. A record is kept until the removal is committed, because an uncommitted removal can
 // still be truncated.
-func (n *Node) prunePeerMarks() {
+func (n *Node) pruneHighWaterMarks() {
 	before := len(n.peerMarks.list)
-	n.peerMarks.list = slices.DeleteFunc(n.peerMarks.list, func(p PeerMark) bool { return !n.configs.containsMember(p.ID, n.log.commit) })
+	n.peerMarks.list = slices.DeleteFunc(n.peerMarks.list, func(p HighWaterMark) bool { return !n.configs.containsMember(p.ID, n.log.commit) })
 	if len(n.peerMarks.list) != before {
 		n.peerMarks.noteUrgentChange()
 	}
 }
 
-// PeerMarks returns, for each peer, the highest term and log index known to be durable on that peer. The
+// HighWaterMarks returns, for each peer, the highest term and log index known to be durable on that peer. The
 // driver persists the list, and passes it back in DiskState.Peers after a restart. The two counters tell the
 // driver when to write:
 //   - changes increases with every modification of the list.
 //   - urgentChanges increases with those that should be persisted immediately, such as a peer's
 //     restart, a new term or a peer's loss of data.
-func (n *Node) PeerMarks() (list []PeerMark, urgentChanges, changes uint64) {
+func (n *Node) HighWaterMarks() (list []HighWaterMark, urgentChanges, changes uint64) {
 	return slices.Clone(n.peerMarks.list), n.peerMarks.urgentChanges, n.peerMarks.changes
 }
 
-// MarksMoved returns the two counters that increase when the list of [Node.PeerMarks] changes. It lets the
+// MarksMoved returns the two counters that increase when the list of [Node.HighWaterMarks] changes. It lets the
 // driver check for changes without copying the list.
 func (n *Node) MarksMoved() (urgentChanges, changes uint64) {
 	return n.peerMarks.urgentChanges, n.peerMarks.changes
 }
 
-// Announce sends this member's boot number and startup state (its [Life]) to the given peer, or to all
-// peers if the ID is 0. A peer that has recorded the Life can detect if this member later starts from an
+// Announce sends this member's boot number and startup state (its [Epoch]) to the given peer, or to all
+// peers if the ID is 0. A peer that has recorded the Epoch can detect if this member later starts from an
 // older copy of its disk.
 func (n *Node) Announce(to NodeID) {
 	if n.life.Nonce == 0 || n.halted() {
@@ -210,18 +210,18 @@ func (n *Node) Announce(to NodeID) {
 // Fence is the payload of a Disown message, which tells the recipient that its disk appears to have been
 // replaced with an older copy, and that the sender therefore rejects its messages.
 type Fence struct {
-	// Nonce identifies the run of the recipient's process that is rejected (see [Life]).
+	// Nonce identifies the run of the recipient's process that is rejected (see [Epoch]).
 	Nonce uint64
 	// Mark is the sender's record of the durable state that the recipient once had.
-	Mark PeerMark
+	Mark HighWaterMark
 }
 
-// disown drops a message whose sender appears to be running on an older copy of its disk (see checkLife), and
+// disown drops a message whose sender appears to be running on an older copy of its disk (see checkEpoch), and
 // responds with a Disown message, which tells that peer to halt. If the dropped message was merely delayed
 // from an earlier run of the peer's process, the current run has a different nonce and ignores the response.
 func (n *Node) disown(m *Message) {
 	n.drop(m, ReasonForgotten)
-	n.sendInTerm(Message{Type: Disown, To: m.From, Fence: &Fence{Nonce: m.Life.Nonce, Mark: *n.peerMarks.find(m.From)}})
+	n.sendInTerm(Message{Type: Disown, To: m.From, Fence: &Fence{Nonce: m.Epoch.Nonce, Mark: *n.peerMarks.find(m.From)}})
 }
 
 // onDisown halts this member, because a peer has evidence that this member's disk was rolled back.
@@ -234,7 +234,7 @@ func (n *Node) onDisown(m *Message) {
 		n.drop(m, ReasonStale)
 		return
 	}
-	n.fence = &FenceNotice{By: m.From, Mark: mark, Life: n.life}
+	n.fence = &FenceNotice{By: m.From, Mark: mark, Epoch: n.life}
 	n.out.Fenced = n.fence
 	if n.role != Follower {
 		n.becomeFollower(n.term, 0, ReasonForgotten, m.From)
@@ -249,10 +249,10 @@ type FenceNotice struct {
 	// By is the peer that detected the rollback.
 	By NodeID
 	// Mark is that peer's record of the durable state that this member once had.
-	Mark PeerMark
-	// Life holds the state with which this member actually started.
-	Life Life
+	Mark HighWaterMark
+	// Epoch holds the state with which this member actually started.
+	Epoch Epoch
 }
 
-// Life returns the identity of the current run of this member's process.
-func (n *Node) Life() Life { return n.life }
+// Epoch returns the identity of the current run of this member's process.
+func (n *Node) Epoch() Epoch { return n.life }

@@ -351,7 +351,7 @@ func (s *script) cmdPromise(d *datadriven.TestData) error {
 }
 
 func (s *script) cmdNoRoom(d *datadriven.TestData) error {
-	return s.on(d, func(m *member) error { m.node.SetNoRoom(true); return nil })
+	return s.on(d, func(m *member) error { m.node.SetLowSpace(true); return nil })
 }
 
 func (s *script) cmdStall(d *datadriven.TestData) error {

@@ -8,7 +8,7 @@ package raft
 //
 // A stalled follower therefore also sends its responses at once, marked as Unsynced. Such a message promises nothing,
 // because a power loss may erase the state that the message describes. The leader uses the message only to choose the
-// next entries to send. The message counts toward no quorum, and raises no PeerMark:
+// next entries to send. The message counts toward no quorum, and raises no HighWaterMark:
 //
 //	leader ── entry 7, commit 6 ──▶ stalled member ── match 7, unsynced ─▶ leader: send more; 7 is not durable there
 //	leader ── entry 8, commit 7 ──▶ stalled member applies 7

@@ -105,7 +105,7 @@ func verdict(reject bool, granted, refused string) string {
 }
 
 // String formats the mark, for example as "boot=3 term=7 match=120".
-func (p *PeerMark) String() string {
+func (p *HighWaterMark) String() string {
 	return fmt.Sprintf("boot=%d term=%d match=%d", p.Boot, p.Term, p.Match)
 }
 

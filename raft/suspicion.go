@@ -94,14 +94,14 @@ func (n *Node) canReplaceLeader() bool {
 }
 
 // clearSuspicion ends the suspicion of the sender of m, whose next message as the leader is then accepted. The caller
-// must not yet have passed m to checkLife, which would record a restarted process.
+// must not yet have passed m to checkEpoch, which would record a restarted process.
 func (n *Node) clearSuspicion(m *Message) {
 	if m.From != n.suspicion.suspect {
 		return
 	}
 	n.suspicion.suspect = 0
 	n.PeerConnected(m.From)
-	if mark := n.peerMarks.find(m.From); mark == nil || mark.Nonce == m.Life.Nonce {
+	if mark := n.peerMarks.find(m.From); mark == nil || mark.Nonce == m.Epoch.Nonce {
 		n.noteSilence(n.cfg.ElectionTicks)
 	}
 }

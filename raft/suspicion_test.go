@@ -12,7 +12,7 @@ const (
 	electionTicks = 100
 )
 
-var leaderLife = raft.Life{Boot: 1, Nonce: 7}
+var leaderEpoch = raft.Epoch{Boot: 1, Nonce: 7}
 
 // watchfulFollower returns the first voter in the order of succession, which has just heard member 2, the leader.
 func watchfulFollower(t *testing.T, disk raft.DiskState, tweak func(*raft.Config)) *singleNode {
@@ -27,13 +27,13 @@ func watchfulFollower(t *testing.T, disk raft.DiskState, tweak func(*raft.Config
 		t.Fatal(err)
 	}
 	s := &singleNode{t: t, node: n}
-	s.hearLeader(leaderLife)
+	s.hearLeader(leaderEpoch)
 	return s
 }
 
-func (s *singleNode) hearLeader(life raft.Life) {
+func (s *singleNode) hearLeader(life raft.Epoch) {
 	s.t.Helper()
-	s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 1, Round: 1, Life: life})
+	s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 1, Round: 1, Epoch: life})
 	if s.node.Leader() != 2 {
 		s.t.Fatalf("after a heartbeat of member 2, the leader is %v", s.node.Leader())
 	}
@@ -51,7 +51,7 @@ func TestPatienceFollowsSilences(t *testing.T) {
 	for silence, want := range map[int]int{0: suspectTicks, 10: suspectTicks, 12: 36, 29: 87} {
 		s := watchfulFollower(t, diskWith(3, 1, 1), nil)
 		s.tick(silence)
-		s.hearLeader(leaderLife)
+		s.hearLeader(leaderEpoch)
 		if got := s.silenceBorne(); got != want {
 			t.Errorf("after a silence of %d ticks, the leader is suspected after %d ticks, want %d", silence, got, want)
 		}
@@ -64,15 +64,15 @@ func TestPatienceFollowsSilences(t *testing.T) {
 func TestFalseSuspicionBacksOff(t *testing.T) {
 	s := watchfulFollower(t, diskWith(3, 1, 1), nil)
 	s.silenceBorne()
-	s.hearLeader(leaderLife)
+	s.hearLeader(leaderEpoch)
 	if got := s.silenceBorne(); got < electionTicks {
 		t.Fatalf("after a false suspicion, the leader is suspected after %d ticks", got)
 	}
 	for range 45 * 60 * 10 { // 45 minutes of regular heartbeats
-		s.hearLeader(leaderLife)
+		s.hearLeader(leaderEpoch)
 		s.tick(10)
 	}
-	s.hearLeader(leaderLife)
+	s.hearLeader(leaderEpoch)
 	if got := s.silenceBorne(); got != suspectTicks {
 		t.Errorf("after a long calm, the leader is suspected after %d ticks", got)
 	}
@@ -81,7 +81,7 @@ func TestFalseSuspicionBacksOff(t *testing.T) {
 func TestRestartOfSuspectIsNoFalseSuspicion(t *testing.T) {
 	s := watchfulFollower(t, diskWith(3, 1, 1), nil)
 	s.silenceBorne()
-	s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 2, Round: 1, Life: raft.Life{Boot: 2, Nonce: 9, Term: 1}})
+	s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 2, Round: 1, Epoch: raft.Epoch{Boot: 2, Nonce: 9, Term: 1}})
 	if got := s.silenceBorne(); got != suspectTicks {
 		t.Errorf("the restarted leader is suspected after %d ticks", got)
 	}

@@ -143,7 +143,7 @@ type ReadID struct {
 type MessageType uint8
 
 // The message types. The table lists the fields that each type uses in addition to the header
-// (Type, From, To, Incarnation, Term, Life and Lineage).
+// (Type, From, To, Incarnation, Term, Epoch and Lineage).
 //
 //	message             from → to          fields
 //	RequestPreVote      any → voter        LogEnd                    (thesis §9.6)
@@ -159,7 +159,7 @@ type MessageType uint8
 //	TimeoutNow          leader → voter     —                         (thesis §3.10)
 //	ReadIndex           member → leader    Read                      (thesis §6.4)
 //	ReadIndexReply      leader → member    Read, Commit; Reject
-//	Announce            any → member       — (announces the sender's Life, see rollback.go)
+//	Announce            any → member       — (announces the sender's Epoch, see rollback.go)
 //	Disown              any → member       Fence: the receiver's disk was rolled back
 const (
 	MessageNone MessageType = iota
@@ -197,7 +197,7 @@ type Message struct {
 	From, To    NodeID
 	Incarnation Incarnation // the sender's
 	Term        Term        // the sender's term; in a pre-vote request or grant, the proposed term
-	Life        Life        // the sender's boot number and startup state
+	Epoch       Epoch       // the sender's boot number and startup state
 	Lineage     uint64      // ID of the sender's cluster history (see Lineage), or 0
 
 	// LogEnd is the candidate's last log entry, in a vote or pre-vote request.

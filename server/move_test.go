@@ -82,7 +82,7 @@ func (c *cluster) led(i int) bool {
 // Ready proves only that a quorum knows of the start.
 func (c *cluster) awaitRestartRecorded(i int) {
 	c.t.Helper()
-	restarted := func(p wal.PeerMark) bool { return uint64(p.ID) == c.members[i].MemberID() && p.Boot == 2 }
+	restarted := func(p wal.HighWaterMark) bool { return uint64(p.ID) == c.members[i].MemberID() && p.Boot == 2 }
 	for j, cfg := range c.configs {
 		if j != i {
 			c.await("record of the restart", func() bool { return slices.ContainsFunc(wal.Remembered(nil, cfg.DataDir+"/member/wal"), restarted) })

@@ -130,7 +130,7 @@ func (c *cluster) startAgain(i int) {
 	select {
 	case <-c.members[i].Ready():
 	case <-c.members[i].Stopped():
-		if err := c.members[i].Err(); !errors.Is(err, replica.ErrForgotten) {
+		if err := c.members[i].Err(); !errors.Is(err, replica.ErrStateLost) {
 			c.t.Fatal(err)
 		}
 		c.start(i)

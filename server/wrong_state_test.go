@@ -56,7 +56,7 @@ func (c *cluster) outvote(i int, key string) {
 			return false
 		}
 	})
-	if err := c.members[i].Err(); !errors.Is(err, replica.ErrOutvoted) {
+	if err := c.members[i].Err(); !errors.Is(err, replica.ErrDiverged) {
 		c.t.Fatal(err)
 	}
 }
@@ -178,9 +178,9 @@ func TestOutvotedMemberDismissesItsClients(t *testing.T) {
 	c.await("the closed client port", func() bool { return !accepts(c.configs[2].ListenClientURLs) })
 	c.await("the refusal of a read", func() bool {
 		_, err := bad.member.View(ctx, false)
-		return errors.Is(err, replica.ErrOutvoted)
+		return errors.Is(err, replica.ErrDiverged)
 	})
-	if _, err := backup.Read(make([]byte, 1)); !errors.Is(err, replica.ErrOutvoted) {
+	if _, err := backup.Read(make([]byte, 1)); !errors.Is(err, replica.ErrDiverged) {
 		t.Errorf("a backup in progress continues: %v", err)
 	}
 	c.await("a healthy leader", func() bool {
@@ -209,7 +209,7 @@ func TestOutvotedMemberDismissesItsClients(t *testing.T) {
 	}
 	resume()
 	awaitStop(t, bad, poll.Limit)
-	if !errors.Is(bad.Err(), replica.ErrOutvoted) {
+	if !errors.Is(bad.Err(), replica.ErrDiverged) {
 		t.Errorf("the member ended with %v", bad.Err())
 	}
 	c.startAgain(2)

@@ -82,9 +82,9 @@ type oldDisk struct {
 // findWitnesses compares the first process on a copy with what each peer has stored about the member.
 func (ck *nodeChecker) findWitnesses() {
 	n := ck.n
-	life := raftOf(n.rep).Life()
+	life := raftOf(n.rep).Epoch()
 	n.damage.oldDisk.nonce = life.Nonce
-	proves := func(p wal.PeerMark) bool {
+	proves := func(p wal.HighWaterMark) bool {
 		return p.ID == n.id && p.Incarnation == n.incarnation &&
 			(p.Boot >= life.Boot || later(raft.EntryID{Term: p.Term, Index: p.Match}, raft.EntryID{Term: life.Term, Index: life.Last}))
 	}
@@ -110,7 +110,7 @@ func (ck *nodeChecker) checkIgnoresOld(batch []replica.Event, trace []raft.Event
 			continue
 		}
 		old := n.w.node(m.From).damage.oldDisk
-		if old == nil || old.nonce != m.Life.Nonce || !slices.Contains(old.witnesses, n.id) {
+		if old == nil || old.nonce != m.Epoch.Nonce || !slices.Contains(old.witnesses, n.id) {
 			continue
 		}
 		bound, _ := n.config0.Find(m.From)

@@ -98,8 +98,8 @@ func (c *client) checkSession(o *op) {
 	if o.revision == 0 {
 		return // responses about leases have no revision
 	}
-	if c.heardNode != o.node || c.heardLife != o.life {
-		c.heard, c.heardNode, c.heardLife = 0, o.node, o.life
+	if c.heardNode != o.node || c.heardEpoch != o.life {
+		c.heard, c.heardNode, c.heardEpoch = 0, o.node, o.life
 	}
 	if o.revision < c.heard {
 		c.w.unsafe("C1 a connection never goes back", uint8(o.node.id), "%s returns revision %d after revision %d on the same connection", o.text(), o.revision, c.heard)

@@ -39,7 +39,7 @@ func (ck *nodeChecker) checkRefuses() {
 		return &replica.Request{Kind: kind, Done: func(r replica.Reply) { err = r.Err }}
 	}
 	wantRefusal := func(what string) {
-		if !errors.Is(err, replica.ErrOutvoted) {
+		if !errors.Is(err, replica.ErrDiverged) {
 			n.w.unsafe(checkWithholds, uint8(n.id), "the outvoted member doesn't refuse %s (error: %v)", what, err)
 		}
 	}
@@ -71,11 +71,11 @@ func (ck *nodeChecker) checkWatchWithheld() {
 func (ck *nodeChecker) checkFenced(exit error) {
 	n := ck.n
 	lostWrite := slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost })
-	if !errors.Is(exit, replica.ErrOutvoted) || lostWrite {
+	if !errors.Is(exit, replica.ErrDiverged) || lostWrite {
 		return
 	}
 	durable := n.fs.Crash(n.w.cuts.draw.Rand, disk.CrashOptions{DropAll: true})
-	if !slices.ContainsFunc(wal.Remembered(durable, dataDir), func(p wal.PeerMark) bool { return p.ID == n.id }) {
+	if !slices.ContainsFunc(wal.Remembered(durable, dataDir), func(p wal.HighWaterMark) bool { return p.ID == n.id }) {
 		ck.latent("M1 an outvoted member records its verdict", "the member exits before the record of its divergence is durable")
 	}
 }

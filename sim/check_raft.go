@@ -319,7 +319,7 @@ func (ck *nodeChecker) noteDisowned(node *raft.Node) {
 	if !ck.n.w.restored {
 		return
 	}
-	marks, _, _ := node.PeerMarks()
+	marks, _, _ := node.HighWaterMarks()
 	for _, m := range marks {
 		if m.Nonce == 0 {
 			ck.disowns = append(ck.disowns, m.ID)
@@ -531,15 +531,15 @@ func (ck *nodeChecker) termOfLeaderHeard(batch []replica.Event) raft.Term {
 // senderRestarted reports whether the receiving node knows, or learns in this batch, that the sender of m has
 // restarted since sending m. Raft ignores a message from a process that it knows has been replaced.
 func senderRestarted(m *raft.Message, node *raft.Node, batch []replica.Event) bool {
-	marks, _, _ := node.PeerMarks()
+	marks, _, _ := node.HighWaterMarks()
 	for _, p := range marks {
-		if p.ID == m.From && p.Boot > m.Life.Boot {
+		if p.ID == m.From && p.Boot > m.Epoch.Boot {
 			return true
 		}
 	}
 	return slices.ContainsFunc(batch, func(ev replica.Event) bool {
 		o := replica.MessageOf(ev)
-		return o != nil && o.From == m.From && o.Life.Boot > m.Life.Boot
+		return o != nil && o.From == m.From && o.Epoch.Boot > m.Epoch.Boot
 	})
 }
 

@@ -155,10 +155,10 @@ type client struct {
 	measuring bool
 	// known holds the last version that the client read of each key, for transaction comparisons.
 	known map[string]mvcc.KeyValue
-	// heard is the highest revision received on the current connection, which leads to process heardLife of heardNode.
-	heard     int64
-	heardNode *Node
-	heardLife uint64
+	// heard is the highest revision received on the current connection, which leads to process heardEpoch of heardNode.
+	heard      int64
+	heardNode  *Node
+	heardEpoch uint64
 	// flows holds the client's flow at each process that it has reached.
 	flows map[process]*replica.Flow
 }

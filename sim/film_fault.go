@@ -80,9 +80,9 @@ func (n *Node) noteFault(text string) {
 // exitWords is the reason for an exit with an error. The errors' own texts address the operator of a real member.
 func exitWords(err error) string {
 	switch {
-	case errors.Is(err, replica.ErrOutvoted):
+	case errors.Is(err, replica.ErrDiverged):
 		return "its state differs from the majority's, so it must rejoin with a copy of a peer's state"
-	case errors.Is(err, replica.ErrForgotten):
+	case errors.Is(err, replica.ErrStateLost):
 		return "its disk is an old copy, so it may have forgotten votes and acknowledgements"
 	case errors.Is(err, wal.ErrFailed):
 		return "a write or sync of its WAL has failed"

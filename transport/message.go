@@ -30,7 +30,7 @@ import (
 //	 9   Read           node u64, incarnation u64, boot u64, seq u64
 //	10   Snapshot       length u32, raft's own encoding
 //	11   Entries        see entries.go
-//	12   Life           boot u64, nonce u64, term u64, last u64
+//	12   Epoch           boot u64, nonce u64, term u64, last u64
 //	13   Fence          nonce u64; mark: id u64, incarnation u64, boot u64, nonce u64, term u64, match u64
 //	14   Lineage        u64; sent only in a cluster that has a lineage, as is Stamp
 //	15   Stamp          u64
@@ -59,7 +59,7 @@ const (
 	hasRead
 	hasSnapshot
 	hasEntries
-	hasLife
+	hasEpoch
 	hasFence
 	hasLineage
 	hasStamp
@@ -123,7 +123,7 @@ func MessageFrameParts(m *raft.Message) (first []byte, rest [][]byte) {
 func MessageBytesHint(m *raft.Message) int {
 	f := fieldsOf(m)
 	size := FrameHeaderBytes + envelopeBytes + 16*bits.OnesCount16(uint16(f))
-	size += 16*bits.OnesCount16(uint16(f&(hasRead|hasLife))) + 40*bits.OnesCount16(uint16(f&hasFence)) // extra for fields over 16 bytes
+	size += 16*bits.OnesCount16(uint16(f&(hasRead|hasEpoch))) + 40*bits.OnesCount16(uint16(f&hasFence)) // extra for fields over 16 bytes
 	for i := range m.Entries {
 		size += entryHeaderBytes + len(m.Entries[i].Data)
 	}
@@ -156,7 +156,7 @@ func fieldsOf(m *raft.Message) fields {
 	set(hasRead, m.Read != raft.ReadID{})
 	set(hasSnapshot, m.Snapshot != nil)
 	set(hasEntries, len(m.Entries) != 0)
-	set(hasLife, m.Life != raft.Life{})
+	set(hasEpoch, m.Epoch != raft.Epoch{})
 	set(hasFence, m.Fence != nil)
 	set(hasLineage, m.Lineage != 0)
 	set(hasStamp, m.Stamp != 0)
@@ -202,8 +202,8 @@ func appendFields(dst []byte, f fields, m *raft.Message) []byte {
 // appendTail appends the part of m's encoding that follows lastData.
 func appendTail(dst []byte, f fields, m *raft.Message) []byte {
 	le := binary.LittleEndian
-	if f&hasLife != 0 {
-		dst = appendLife(dst, m.Life)
+	if f&hasEpoch != 0 {
+		dst = appendEpoch(dst, m.Epoch)
 	}
 	if f&hasFence != 0 {
 		dst = appendFence(dst, m.Fence)
@@ -217,7 +217,7 @@ func appendTail(dst []byte, f fields, m *raft.Message) []byte {
 	return dst
 }
 
-func appendLife(dst []byte, l raft.Life) []byte {
+func appendEpoch(dst []byte, l raft.Epoch) []byte {
 	le := binary.LittleEndian
 	dst = le.AppendUint64(dst, l.Boot)
 	dst = le.AppendUint64(dst, l.Nonce)

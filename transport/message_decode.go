@@ -82,8 +82,8 @@ func decodeFields(c *cursor, f fields, m *raft.Message) {
 	if f&hasEntries != 0 {
 		m.Entries = decodeEntries(c, m.Prev)
 	}
-	if f&hasLife != 0 {
-		m.Life = decodeLife(c)
+	if f&hasEpoch != 0 {
+		m.Epoch = decodeEpoch(c)
 	}
 	if f&hasFence != 0 {
 		m.Fence = decodeFence(c)
@@ -96,15 +96,15 @@ func decodeFields(c *cursor, f fields, m *raft.Message) {
 	}
 }
 
-func decodeLife(c *cursor) raft.Life {
-	return raft.Life{
+func decodeEpoch(c *cursor) raft.Epoch {
+	return raft.Epoch{
 		Boot: c.u64("boot"), Nonce: c.u64("nonce"),
 		Term: raft.Term(c.u64("boot term")), Last: raft.Index(c.u64("boot last")),
 	}
 }
 
 func decodeFence(c *cursor) *raft.Fence {
-	return &raft.Fence{Nonce: c.u64("fenced nonce"), Mark: raft.PeerMark{
+	return &raft.Fence{Nonce: c.u64("fenced nonce"), Mark: raft.HighWaterMark{
 		ID: raft.NodeID(c.u64("mark id")), Incarnation: raft.Incarnation(c.u64("mark incarnation")),
 		Boot: c.u64("mark boot"), Nonce: c.u64("mark nonce"),
 		Term: raft.Term(c.u64("mark term")), Match: raft.Index(c.u64("mark match")),

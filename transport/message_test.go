@@ -42,9 +42,9 @@ func full() raft.Message {
 		Prev: raft.EntryID{Term: 7, Index: 8}, Commit: 9, Reject: true, Match: 10,
 		RejectedPrev: raft.EntryID{Term: 11, Index: 12}, Hint: raft.EntryID{Term: 13, Index: 14},
 		Round: 15, Read: raft.ReadID{Node: 16, Incarnation: 17, Boot: 18, Seq: 19},
-		Life:    raft.Life{Boot: 22, Nonce: 23, Term: 24, Last: 25},
+		Epoch:   raft.Epoch{Boot: 22, Nonce: 23, Term: 24, Last: 25},
 		Lineage: 33, Stamp: 34, Unsynced: true,
-		Fence: &raft.Fence{Nonce: 26, Mark: raft.PeerMark{ID: 27, Incarnation: 28, Boot: 29, Nonce: 30, Term: 31, Match: 32}},
+		Fence: &raft.Fence{Nonce: 26, Mark: raft.HighWaterMark{ID: 27, Incarnation: 28, Boot: 29, Nonce: 30, Term: 31, Match: 32}},
 		Snapshot: &raft.SnapshotMeta{
 			Last: raft.EntryID{Term: 20, Index: 21}, Stamps: raft.Stamps{{Index: 2, Value: 35}},
 			Config: raft.ConfigAt{At: raft.EntryID{Term: 20, Index: 20}, Config: raft.Configuration{
@@ -140,10 +140,10 @@ func drawMessage(t *rapid.T) raft.Message {
 		Read: raft.ReadID{Node: raft.NodeID(n("node")), Boot: n("boot"), Seq: n("seq")},
 	}
 	if rapid.Bool().Draw(t, "life") {
-		m.Life = raft.Life{Boot: n("life boot"), Nonce: n("life nonce"), Term: raft.Term(n("life term")), Last: raft.Index(n("life last"))}
+		m.Epoch = raft.Epoch{Boot: n("life boot"), Nonce: n("life nonce"), Term: raft.Term(n("life term")), Last: raft.Index(n("life last"))}
 	}
 	if m.Type == raft.Disown {
-		m.Fence = &raft.Fence{Nonce: n("fenced"), Mark: raft.PeerMark{ID: raft.NodeID(n("mark id")), Boot: n("mark boot"), Match: raft.Index(n("mark match"))}}
+		m.Fence = &raft.Fence{Nonce: n("fenced"), Mark: raft.HighWaterMark{ID: raft.NodeID(n("mark id")), Boot: n("mark boot"), Match: raft.Index(n("mark match"))}}
 	}
 	if m.Type == raft.InstallSnapshot {
 		m.Snapshot = &raft.SnapshotMeta{Last: raft.EntryID{Term: 21, Index: 29}, Config: full().Snapshot.Config}
@@ -259,7 +259,7 @@ func FuzzMessage(f *testing.F) {
 // full(), which reminds its author of the codec.
 func TestEveryFieldTravels(t *testing.T) {
 	m := full()
-	for _, v := range []any{m, m.Entries[1], *m.Snapshot, m.Read, m.LogEnd, m.Life, *m.Fence, m.Fence.Mark} {
+	for _, v := range []any{m, m.Entries[1], *m.Snapshot, m.Read, m.LogEnd, m.Epoch, *m.Fence, m.Fence.Mark} {
 		s := reflect.ValueOf(v)
 		for i := range s.NumField() {
 			if s.Field(i).IsZero() {

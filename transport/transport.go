@@ -105,7 +105,7 @@ type Hello struct {
 	Snapshot    bool // the connection carries one snapshot stream
 	// Term and Durable are the sender's term and last durable entry. They appear in logs, and let
 	// package transport/peering recognize a process that runs on an outdated copy of a disk. Package raft
-	// does not rely on them: it detects lost state from a field of its own messages (see raft.Life).
+	// does not rely on them: it detects lost state from a field of its own messages (see raft.Epoch).
 	Term    raft.Term
 	Durable raft.EntryID
 	// URLs lists the sender's peer URLs, comma-separated, in at most HelloURLsBytesMax bytes. A

@@ -86,7 +86,7 @@ func (d *driver) survives(t *testing.T, what string, fs *disk.Mem, proven bool) 
 	o := d.o
 	o.FS = fs
 	l, rec, err := Open(o)
-	if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrAmnesiac) {
+	if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrHardStateLost) {
 		return false
 	}
 	if err != nil {

@@ -171,7 +171,7 @@ func TestMissingReset(t *testing.T) {
 func TestPeersAndActiveConfig(t *testing.T) {
 	d := newDriver(5)
 	must(t, d.open())
-	peers := []PeerMark{{ID: 2, Incarnation: 9, Boot: 3, Nonce: 8, Term: 4, Match: 77}, {ID: 3, Boot: 1}}
+	peers := []HighWaterMark{{ID: 2, Incarnation: 9, Boot: 3, Nonce: 8, Term: 4, Match: 77}, {ID: 3, Boot: 1}}
 	d.log.SetPeers(peers)
 	e := seal(raft.Entry{Index: 1, Term: 1, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, testConfig(5))})
 	must(t, d.append(&raft.Persist{HardState: raft.HardState{Term: 1}, Entries: []raft.Entry{e}, MustSync: true}))

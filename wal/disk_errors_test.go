@@ -98,7 +98,7 @@ func salvageEnd(fs disk.FS) (any, error) {
 func TestIdentifyTellsNewFromLost(t *testing.T) {
 	fs := usedDisk(t)
 	must(t, fs.Delete(path.Join(testDir, superName)))
-	if _, err := Identify(fs, testDir); !errors.Is(err, ErrAmnesiac) {
+	if _, err := Identify(fs, testDir); !errors.Is(err, ErrHardStateLost) {
 		t.Errorf("without the superblock: %v", err)
 	}
 	if _, err := Identify(fs, "/empty"); !errors.Is(err, ErrNew) {

@@ -67,7 +67,7 @@
 // There are three proofs of durability:
 //
 //   - the synced position in a later batch;
-//   - the durable position in the superblock ([Floor]), which is updated after
+//   - the durable position in the superblock ([DurablePosition]), which is updated after
 //     [Log.Checkpoint] and at a clean shutdown;
 //   - the link in a later segment, since everything before a link was synced.
 //

@@ -112,13 +112,13 @@ func documentSuper(t *testing.T) ([]byte, map[string]uint64) {
 	}
 	s := superblock{
 		version: wide(2), id: Identity{wide(3), wide(4), raft.Incarnation(wide(5))}, boot: wide(6), start: wide(7),
-		floor: Floor{
+		floor: DurablePosition{
 			At: Pos{wide(8), uint32(wide(9))}, Link: Pos{wide(10), uint32(wide(11))}, Last: id(12),
 			Hard: raft.HardState{Term: raft.Term(wide(14)), Vote: raft.NodeID(wide(15)), Commit: raft.Index(wide(16))},
 		},
 		snapshot: raft.SnapshotMeta{Last: id(17), Config: raft.ConfigAt{At: id(19), Config: testConfig(1)}},
 		active:   raft.ConfigAt{At: id(21), Config: testConfig(2)},
-		peers: []PeerMark{{
+		peers: []HighWaterMark{{
 			ID: raft.NodeID(wide(1)), Incarnation: raft.Incarnation(wide(2)), Boot: wide(3), Nonce: wide(4),
 			Term: raft.Term(wide(5)), Match: raft.Index(wide(6)),
 		}},

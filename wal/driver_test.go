@@ -44,7 +44,7 @@ func (d *driver) open() error {
 		return err
 	}
 	log, rec, err := Open(d.o)
-	if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrAmnesiac) || errors.Is(err, ErrNew) {
+	if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrHardStateLost) || errors.Is(err, ErrNew) {
 		return wrongLog{err}
 	}
 	if err != nil {

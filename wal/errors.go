@@ -22,10 +22,10 @@ var (
 	ErrCompacted = errors.New("wal: entry was compacted")
 	// ErrCorrupt means that durable data is damaged. Use errors.As to get the *CorruptError.
 	ErrCorrupt = errors.New("wal: corrupt")
-	// ErrAmnesiac means that log segments exist but the superblock (the metadata file "super") is lost,
+	// ErrHardStateLost means that log segments exist but the superblock (the metadata file "super") is lost,
 	// so the member's last term and vote are unknown. To avoid voting twice in a term, the member must
 	// not vote again under its old disk ID ([raft.Incarnation]).
-	ErrAmnesiac = errors.New("wal: the superblock is lost, so this member's durable Raft state is unknown; keep the directory; " +
+	ErrHardStateLost = errors.New("wal: the superblock is lost, so this member's durable Raft state is unknown; keep the directory; " +
 		"in a cluster, the member can rejoin with a new WAL; otherwise run `holdfast recover` to continue with the intact data, or restore a backup")
 	// ErrNew means that the directory contains no log. Call Create first.
 	ErrNew = errors.New("wal: no log in this directory")

@@ -325,7 +325,7 @@ func TestSuperLost(t *testing.T) {
 	for name, apply := range lose {
 		s, _, _ := newScene(t, true)
 		must(t, apply(s))
-		if _, _, err := Open(s.o); !errors.Is(err, ErrAmnesiac) {
+		if _, _, err := Open(s.o); !errors.Is(err, ErrHardStateLost) {
 			t.Errorf("%s: open: %v", name, err)
 		}
 		if ok, err := Exists(s.fs, testDir); !ok || err != nil {
@@ -408,7 +408,7 @@ func graft(t *testing.T, d, from *driver, name string, at int64, foreign []byte,
 	must(t, err)
 	batches := im.scan(seg.salt, l.block)
 	last := batches[len(batches)-1].h
-	l.chain, l.floor = last.nextChain(), Floor{At: last.end(), Link: src.link}
+	l.chain, l.floor = last.nextChain(), DurablePosition{At: last.end(), Link: src.link}
 	es := entries(1, 2, 1, 50)
 	appendEntries(t, l, es[:1])
 	appendEntries(t, l, es[1:])

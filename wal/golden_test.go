@@ -56,7 +56,7 @@ func dumpHex(b []byte) string {
 func goldenSuper() superblock {
 	return superblock{
 		version: 4, id: Identity{Cluster: 0xc1, Member: 0xa1, Incarnation: 0x17}, boot: 3, start: 5,
-		floor: Floor{
+		floor: DurablePosition{
 			At: Pos{7, 12}, Link: Pos{6, 2}, Last: raft.EntryID{Index: 90, Term: 8},
 			Hard: raft.HardState{Term: 9, Vote: 2, Commit: 88},
 		},
@@ -64,7 +64,7 @@ func goldenSuper() superblock {
 			Last: raft.EntryID{Index: 40, Term: 6}, Config: raft.ConfigAt{At: raft.EntryID{Index: 12, Term: 2}, Config: testConfig(1)},
 		},
 		active: raft.ConfigAt{At: raft.EntryID{Index: 77, Term: 8}, Config: testConfig(2)},
-		peers:  []PeerMark{{ID: 2, Incarnation: 0x18, Boot: 1, Nonce: 0x19, Term: 9, Match: 89}},
+		peers:  []HighWaterMark{{ID: 2, Incarnation: 0x18, Boot: 1, Nonce: 0x19, Term: 9, Match: 89}},
 	}
 }
 
@@ -288,7 +288,7 @@ func TestConfigurationFits(t *testing.T) {
 		s := superblock{version: 2}
 		for id := raft.NodeID(1); id <= 3; id++ {
 			c.Members = append(c.Members, raft.Member{ID: id << 60, Voter: true, Address: strings.Repeat("a", length)})
-			s.peers = append(s.peers, PeerMark{ID: id << 60})
+			s.peers = append(s.peers, HighWaterMark{ID: id << 60})
 		}
 		if !ConfigurationFits(c) {
 			break

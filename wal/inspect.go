@@ -70,10 +70,10 @@ type SuperRow struct {
 	Identity
 	Boot     uint64
 	Start    uint64
-	Floor    Floor
+	Floor    DurablePosition
 	Snapshot raft.EntryID
 	Active   raft.ConfigAt
-	Peers    []PeerMark
+	Peers    []HighWaterMark
 }
 
 // Report is the outcome of Verify.
@@ -244,7 +244,7 @@ func Verify(fs vfs.FS, dir string) (Report, error) {
 
 func verify(fs vfs.FS, dir string, salvage bool) (r *replay, corrupt *CorruptError, rep Report, err error) {
 	rep = Report{Dir: dir}
-	if r, err = replayLog(fs, dir, SegmentBytesDefault); salvage && errors.Is(err, ErrAmnesiac) {
+	if r, err = replayLog(fs, dir, SegmentBytesDefault); salvage && errors.Is(err, ErrHardStateLost) {
 		r, err = replayWithoutSuper(fs, dir)
 	}
 	switch {

@@ -98,9 +98,9 @@ func (l *Log) Checkpoint() {
 func (l *Log) SetSparesMax(n int) { l.o.SparesMax = n }
 
 // SetPeers records the highest term and log index known to be durable on each other member (see
-// [PeerMark]), and schedules a superblock write that stores them. They are used to detect a peer that
+// [HighWaterMark]), and schedules a superblock write that stores them. They are used to detect a peer that
 // restarts with less data.
-func (l *Log) SetPeers(peers []PeerMark) {
+func (l *Log) SetPeers(peers []HighWaterMark) {
 	l.peers = append(l.peers[:0:0], peers...)
 	l.due.super = true
 }
@@ -122,17 +122,17 @@ func (l *Log) Promised(h raft.HardState) bool {
 	return mergeHard(held, h) == held
 }
 
-// Remembers reports whether the last durable superblock has a [PeerMark] for the given member. A mark that was
+// Remembers reports whether the last durable superblock has a [HighWaterMark] for the given member. A mark that was
 // left out of the encoding for lack of space also counts (see [ConfigurationFits]).
 func (l *Log) Remembers(id raft.NodeID) bool {
-	return slices.ContainsFunc(l.super.peers, func(p PeerMark) bool { return p.ID == id })
+	return slices.ContainsFunc(l.super.peers, func(p HighWaterMark) bool { return p.ID == id })
 }
 
-// TakeBackStart schedules a superblock write that undoes Open's increment of the boot number, which counts the
+// UndoBoot schedules a superblock write that undoes Open's increment of the boot number, which counts the
 // member's starts. Call it only if no other member has seen the new boot number.
-func (l *Log) TakeBackStart() { l.undoBoot, l.due.super = true, true }
+func (l *Log) UndoBoot() { l.undoBoot, l.due.super = true, true }
 
-// StartTakenBack reports whether the write that [Log.TakeBackStart] scheduled has completed.
+// StartTakenBack reports whether the write that [Log.UndoBoot] scheduled has completed.
 func (l *Log) StartTakenBack() bool { return l.super.boot < l.boot }
 
 func (l *Log) superJob() *Job {

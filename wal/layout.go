@@ -81,7 +81,7 @@ func readLayout(fs vfs.FS, dir string) (*layout, error) {
 		return nil, s.noSuperError(names, missing)
 	}
 	if s.super.maybeOutdated {
-		return nil, fmt.Errorf("%w: the newest version of %s may be among its unreadable or missing blocks; %s", ErrAmnesiac, path.Join(dir, superName), checkDisk)
+		return nil, fmt.Errorf("%w: the newest version of %s may be among its unreadable or missing blocks; %s", ErrHardStateLost, path.Join(dir, superName), checkDisk)
 	}
 	s.owner = s.super.id
 	return s, s.findSegments(names)
@@ -101,11 +101,11 @@ func (s *layout) findSegments(names []string) error {
 }
 
 // noSuperError returns the error for a directory without a usable superblock: [ErrNew] if the directory never
-// contained a log, or [ErrAmnesiac] if the member has lost durable state. missing is true if the superblock
+// contained a log, or [ErrHardStateLost] if the member has lost durable state. missing is true if the superblock
 // file does not exist.
 func (s *layout) noSuperError(names []string, missing bool) error {
 	if !missing {
-		return fmt.Errorf("%w: no block of %s can be read", ErrAmnesiac, path.Join(s.dir, superName))
+		return fmt.Errorf("%w: no block of %s can be read", ErrHardStateLost, path.Join(s.dir, superName))
 	}
 	for _, name := range names {
 		seq, ok := parseName(name, segmentSuffix)
@@ -113,7 +113,7 @@ func (s *layout) noSuperError(names []string, missing bool) error {
 			continue
 		}
 		if found, err := s.anyBatch(seq); err != nil || found {
-			return errors.Join(fmt.Errorf("%w: %s contains batches or is unreadable", ErrAmnesiac, name), err)
+			return errors.Join(fmt.Errorf("%w: %s contains batches or is unreadable", ErrHardStateLost, name), err)
 		}
 	}
 	return fmt.Errorf("%w: %s", ErrNew, s.dir)

@@ -29,7 +29,7 @@ type Log struct {
 	// link is the position in an older segment that the current segment continues from.
 	link Pos
 	// floor is the position up to which the log is synced, and the log's state at that position.
-	floor Floor
+	floor DurablePosition
 	// marked is the end of the last mark (empty batch) that Idle wrote. If it equals floor.At, nothing has been
 	// synced since, and no new mark is needed.
 	marked Pos
@@ -40,9 +40,9 @@ type Log struct {
 
 	super     superblock // the version last written; only its start field may be ahead of the disk
 	boot      uint64     // the number of times the log was opened, including this time
-	undoBoot  bool       // set by TakeBackStart
+	undoBoot  bool       // set by UndoBoot
 	superFile vfs.File
-	peers     []PeerMark
+	peers     []HighWaterMark
 	// promised is the term and vote that Promise stores in the superblock while the disk is full. It is never
 	// cleared: an Append that is retried once there is space may carry an older term and vote, which must not
 	// replace these in the superblock.
@@ -277,7 +277,7 @@ func (l *Log) syncCurrent() error {
 func (l *Log) advanceFloor(at Pos) {
 	hard := l.state.hard
 	hard.Commit = min(hard.Commit, l.state.last.Index)
-	l.floor = Floor{At: at, Link: l.link, Last: l.state.last, Hard: hard}
+	l.floor = DurablePosition{At: at, Link: l.link, Last: l.state.last, Hard: hard}
 }
 
 // writeBatch writes a batch at the current position, syncs it if the policy requires, and updates the

@@ -32,7 +32,7 @@ func Exists(fs vfs.FS, dir string) (bool, error) {
 	switch {
 	case errors.Is(err, ErrNew):
 		return false, nil
-	case errors.Is(err, ErrAmnesiac):
+	case errors.Is(err, ErrHardStateLost):
 		return true, nil
 	}
 	return false, err
@@ -99,7 +99,7 @@ func IsName(name string) bool {
 // returns is durable, including any data that it found only in the page cache.
 //
 // Open returns [ErrNew] if the directory contains no log, and [vfs.ErrLocked] if the log is already
-// open. It can also return [ErrCorrupt] (as a *[CorruptError]), [ErrAmnesiac], [ErrVersion],
+// open. It can also return [ErrCorrupt] (as a *[CorruptError]), [ErrHardStateLost], [ErrVersion],
 // [ErrNoSpace] or an I/O error. A failed Open doesn't change what a later Open recovers, except that it
 // may have erased a superblock version of which it could read no intact copy.
 func Open(o Options) (*Log, *Recovered, error) {

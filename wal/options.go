@@ -101,7 +101,7 @@ type Recovered struct {
 	Tail []raft.Entry
 	// Peers holds the highest term and log index known to be durable on each other member, as saved with
 	// [Log.SetPeers].
-	Peers []PeerMark
+	Peers []HighWaterMark
 	// Active is the newest configuration recorded in the superblock.
 	Active raft.ConfigAt
 	// Torn describes the incomplete write that Open discarded at the end of the log; nil if there was none.

@@ -81,7 +81,7 @@ func TestTruncatedSuperHidesNoPromisedVote(t *testing.T) {
 			o.FS = fs
 			must(t, fs.Cut(testDir+"/"+superName, size))
 			l, rec, err := Open(o)
-			if errors.Is(err, ErrAmnesiac) && size < 2*blockBytes {
+			if errors.Is(err, ErrHardStateLost) && size < 2*blockBytes {
 				continue
 			}
 			must(t, err)
@@ -166,7 +166,7 @@ func openWithReadErrors(d *driver, faults disk.Injector) error {
 	f.o.FS = f.fs
 	log, found, err := Open(f.o)
 	f.fs.SetInjector(nil)
-	if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrAmnesiac) || errors.Is(err, disk.ErrIO) {
+	if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrHardStateLost) || errors.Is(err, disk.ErrIO) {
 		log, found, err = Open(f.o)
 	}
 	if err != nil {

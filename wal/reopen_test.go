@@ -212,7 +212,7 @@ func (c *caller) maintain(t *rapid.T) {
 	case "Checkpoint":
 		c.log.Checkpoint()
 	case "SetPeers":
-		c.log.SetPeers(make([]PeerMark, oneOf(t, "peers", 0, 3, 100)))
+		c.log.SetPeers(make([]HighWaterMark, oneOf(t, "peers", 0, 3, 100)))
 	case "Promise":
 		c.hard.Term, c.hard.Vote = c.hard.Term+1, 1
 		c.log.Promise(c.hard)

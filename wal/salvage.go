@@ -67,7 +67,7 @@ func replayWithoutSuper(fs vfs.FS, dir string) (*replay, error) {
 		}
 	}
 	if s.super == nil {
-		return nil, fmt.Errorf("%w: no segment header is readable", ErrAmnesiac)
+		return nil, fmt.Errorf("%w: no segment header is readable", ErrHardStateLost)
 	}
 	if err := s.findSegments(names); err != nil {
 		return nil, err

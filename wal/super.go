@@ -23,9 +23,9 @@ const (
 	peersMax        = 32
 )
 
-// Floor is a durable position: a position up to which the log is known to be synced, with the log's last
+// DurablePosition is a durable position: a position up to which the log is known to be synced, with the log's last
 // entry and hard state at that position.
-type Floor struct {
+type DurablePosition struct {
 	// At is the synced position, always the end of a batch. Link is where At's segment continues from, a
 	// position in an older segment.
 	At, Link Pos
@@ -33,11 +33,11 @@ type Floor struct {
 	Hard     raft.HardState
 }
 
-// PeerMark is the most advanced state seen from a peer: its boot number, term and log index. If the peer
+// HighWaterMark is the most advanced state seen from a peer: its boot number, term and log index. If the peer
 // later restarts with an earlier state, its disk has lost data or was rolled back (docs/reference/log-format.md,
-// recovery step 11). A PeerMark with the local member's own ID records that a peer has detected such a loss
+// recovery step 11). A HighWaterMark with the local member's own ID records that a peer has detected such a loss
 // in this member.
-type PeerMark = raft.PeerMark
+type HighWaterMark = raft.HighWaterMark
 
 // superblock contains the metadata that recovery needs before it reads the segments: the log's owner, first
 // segment and durable position. It is stored in the file "super"; docs/reference/log-format.md describes each field.
@@ -71,10 +71,10 @@ type superblock struct {
 	id       Identity
 	boot     uint64
 	start    uint64
-	floor    Floor
+	floor    DurablePosition
 	snapshot raft.SnapshotMeta
 	active   raft.ConfigAt
-	peers    []PeerMark
+	peers    []HighWaterMark
 
 	// maybeOutdated is set if both blocks that would hold the next version returned I/O errors or were cut off,
 	// so a newer superblock may exist. The field is not stored on disk.
@@ -90,7 +90,7 @@ const ConfigurationBytesMax = blockBytes - superFixedBytes
 const contextBytes = 64
 
 // ConfigurationFits reports whether the log's superblock, which is limited to one 4 KiB block, has space
-// for the configuration c and a [PeerMark] for each of its members. A larger configuration must not be
+// for the configuration c and a [HighWaterMark] for each of its members. A larger configuration must not be
 // proposed, because any member that later took a snapshot with it could fail to write its superblock.
 // The result assumes that c.Context has at most 64 bytes.
 func ConfigurationFits(c raft.Configuration) bool {
@@ -202,7 +202,7 @@ func decodeSuper(b []byte, block uint32) (*superblock, error) {
 	s := &superblock{
 		version: word(24), boot: word(56), start: word(64),
 		id: Identity{Cluster: word(32), Member: word(40), Incarnation: raft.Incarnation(word(48))},
-		floor: Floor{
+		floor: DurablePosition{
 			At: Pos{word(72), le.Uint32(b[80:])}, Link: Pos{word(88), le.Uint32(b[84:])}, Last: id(96),
 			Hard: raft.HardState{Term: raft.Term(word(112)), Vote: raft.NodeID(word(120)), Commit: raft.Index(word(128))},
 		},
@@ -225,7 +225,7 @@ func (s *superblock) decodeLists(b []byte) error {
 	at := superFixedBytes
 	for range peers {
 		word := func(i int) uint64 { return le.Uint64(b[at+8*i:]) }
-		s.peers = append(s.peers, PeerMark{
+		s.peers = append(s.peers, HighWaterMark{
 			ID: raft.NodeID(word(0)), Incarnation: raft.Incarnation(word(1)), Boot: word(2), Nonce: word(3),
 			Term: raft.Term(word(4)), Match: raft.Index(word(5)),
 		})

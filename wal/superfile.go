@@ -195,7 +195,7 @@ func createSuper(fs vfs.FS, dir string, s superblock) error {
 }
 
 // Identify returns the owner of the log in dir. It takes no lock and modifies nothing. The error matches
-// [ErrNew] if there is no log, and [ErrAmnesiac] if the superblock is lost.
+// [ErrNew] if there is no log, and [ErrHardStateLost] if the superblock is lost.
 func Identify(fs vfs.FS, dir string) (Identity, error) {
 	fs = orOS(fs)
 	s, _, _, missing, err := loadSuper(fs, dir)
@@ -206,9 +206,9 @@ func Identify(fs vfs.FS, dir string) (Identity, error) {
 		if exists, err := Exists(fs, dir); err != nil || !exists {
 			return Identity{}, errors.Join(err, fmt.Errorf("%w: %s", ErrNew, dir))
 		}
-		return Identity{}, fmt.Errorf("%w: %s is missing", ErrAmnesiac, path.Join(dir, superName))
+		return Identity{}, fmt.Errorf("%w: %s is missing", ErrHardStateLost, path.Join(dir, superName))
 	case s == nil:
-		return Identity{}, fmt.Errorf("%w: %s", ErrAmnesiac, path.Join(dir, superName))
+		return Identity{}, fmt.Errorf("%w: %s", ErrHardStateLost, path.Join(dir, superName))
 	}
 	return s.id, nil
 }
@@ -227,9 +227,9 @@ func LastKnown(fs vfs.FS, dir string) (raft.Configuration, raft.EntryID) {
 	return s.snapshot.Config.Config, s.floor.Last
 }
 
-// Remembered returns the superblock's records of the peers' durable state ([PeerMark]), even if the log
+// Remembered returns the superblock's records of the peers' durable state ([HighWaterMark]), even if the log
 // itself can't be opened. It takes no lock and modifies nothing.
-func Remembered(fs vfs.FS, dir string) []PeerMark {
+func Remembered(fs vfs.FS, dir string) []HighWaterMark {
 	fs = orOS(fs)
 	if s, _, _, _, err := loadSuper(fs, dir); err == nil && s != nil {
 		return s.peers

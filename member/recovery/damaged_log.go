@@ -66,7 +66,7 @@ func (s *starter) inspect(fs disk.FS, l *damagedLog) (err error) {
 	if l.intact.Corrupt != nil {
 		l.walFault = l.intact.Corrupt.Error()
 	}
-	l.mayOpen = l.walFault == "" && (errors.Is(l.why, wal.ErrCorrupt) || errors.Is(l.why, wal.ErrAmnesiac))
+	l.mayOpen = l.walFault == "" && (errors.Is(l.why, wal.ErrCorrupt) || errors.Is(l.why, wal.ErrHardStateLost))
 	l.cluster = l.intact.Super.Cluster
 	if l.dir, err = s.openSnapshots(replica.SnapshotDir, l.cluster); err != nil {
 		return err
@@ -74,8 +74,8 @@ func (s *starter) inspect(fs disk.FS, l *damagedLog) (err error) {
 	st := diskStatus(l.intact, l.dir)
 	l.history = HistoryOf(&st)
 	// Offer peers no snapshot if this member's state has diverged from the majority's. Offer none either if the WAL's
-	// superblock is lost (ErrAmnesiac), because the superblock is where a divergence would be recorded.
-	if errors.Is(l.why, replica.ErrOutvoted) || errors.Is(l.why, wal.ErrAmnesiac) {
+	// superblock is lost (ErrHardStateLost), because the superblock is where a divergence would be recorded.
+	if errors.Is(l.why, replica.ErrDiverged) || errors.Is(l.why, wal.ErrHardStateLost) {
 		return nil
 	}
 	return s.inspectSnapshots(fs, l)

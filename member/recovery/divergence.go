@@ -37,7 +37,7 @@ const DivergenceResetAfter = 24 * time.Hour
 // for any other start error. The delay grows with each consecutive divergence (rejoinPauses). After too many
 // divergences, the call blocks until the start is canceled.
 func (s *starter) delayAfterDivergence(why error) error {
-	if !errors.Is(why, replica.ErrOutvoted) {
+	if !errors.Is(why, replica.ErrDiverged) {
 		return nil
 	}
 	past, err := s.loadDivergences()
@@ -68,7 +68,7 @@ func (s *starter) delayAfterDivergence(why error) error {
 // countDivergence increments the count in divergenceFile if this member is rejoining because its state diverged from
 // the majority's. It is called with the start error, after the cluster has readmitted the member.
 func (s *starter) countDivergence(why error) error {
-	if !errors.Is(why, replica.ErrOutvoted) {
+	if !errors.Is(why, replica.ErrDiverged) {
 		return nil
 	}
 	past, err := s.loadDivergences()

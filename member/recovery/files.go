@@ -44,7 +44,7 @@ func (d *Disagreement) Unwrap() error {
 	if d.NoWAL {
 		return errBootstrapped
 	}
-	return replica.ErrForgotten
+	return replica.ErrStateLost
 }
 
 // CheckFiles returns a *[Disagreement] if the files in a member's directories don't belong together, and changes nothing.

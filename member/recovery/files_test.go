@@ -113,7 +113,7 @@ func TestPowerLossCausesNoDisagreement(t *testing.T) {
 			}
 		}
 		wipeWAL(fs)
-		if err := start(fs); !errors.As(err, new(*Disagreement)) || replica.Forgetful(err) {
+		if err := start(fs); !errors.As(err, new(*Disagreement)) || replica.MustRejoin(err) {
 			t.Fatalf("a sole member without its WAL: %v", err)
 		}
 	}

@@ -89,7 +89,7 @@ func (s *starter) checkSoleVoter() error {
 		// A rejoined member that is catching up replays the configurations of its earlier disk.
 		wasAlone := err == nil && alone(st.Config.Config) && slices.Contains(own.Bound, own.Disk)
 		if wasAlone && own.Lineage == r.History.Lineage && st.Last < r.History.Commit.Index {
-			return fmt.Errorf("%w: %s has committed entry %d, but %s ends at entry %d", replica.ErrForgotten, s.set.Others[i], r.History.Commit.Index, s.cfg.Dir, st.Last)
+			return fmt.Errorf("%w: %s has committed entry %d, but %s ends at entry %d", replica.ErrStateLost, s.set.Others[i], r.History.Commit.Index, s.cfg.Dir, st.Last)
 		}
 	}
 	return nil

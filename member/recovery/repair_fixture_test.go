@@ -181,7 +181,7 @@ func newRepairHost(t *testing.T, peers []storedMember) *repairHost {
 	h := &repairHost{Logger: slog.New(slog.DiscardHandler), peers: map[string]*damagedLog{}}
 	for i, m := range peers {
 		id := raft.NodeID(i + 2)
-		log, err := newStarter(h, Settings{}, repairConfig(m.store(t, id), id)).openDamaged(replica.ErrForgotten)
+		log, err := newStarter(h, Settings{}, repairConfig(m.store(t, id), id)).openDamaged(replica.ErrStateLost)
 		if err != nil {
 			t.Fatal(err)
 		}

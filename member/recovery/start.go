@@ -84,7 +84,7 @@ func newStarter(host Host, set Settings, cfg replica.Config) *starter {
 
 // Restartable reports whether a member that exited with err should call Start again, which
 // then repairs the disk, rejoins, or waits and reports the reason.
-func Restartable(err error) bool { return replica.Forgetful(err) || errors.Is(err, ErrWithdrawn) }
+func Restartable(err error) bool { return replica.MustRejoin(err) || errors.Is(err, ErrWithdrawn) }
 
 // recoveriesMax limits the repairs and rejoins in one start. More than one may be needed, because a repair can
 // uncover further damage.
@@ -113,7 +113,7 @@ func (s *starter) recover() error {
 	if err == nil {
 		err = s.open()
 	}
-	for recoveries := 0; recoveries < recoveriesMax && (replica.Forgetful(err) || errors.Is(err, errBootstrapped)); err = s.open() {
+	for recoveries := 0; recoveries < recoveriesMax && (replica.MustRejoin(err) || errors.Is(err, errBootstrapped)); err = s.open() {
 		if errors.Is(err, wal.ErrFailed) {
 			return err // a sync may have failed while the WAL was closed, and a repair would sync that file again
 		}
@@ -266,7 +266,7 @@ func (s *starter) identifyFromDisk() error {
 	known, _ := wal.LastKnown(s.fs, s.cfg.LogDir)
 	s.addMembers(known)
 	id, err := wal.Identify(s.fs, s.cfg.LogDir)
-	if s.unidentified = errors.Is(err, wal.ErrAmnesiac); s.unidentified {
+	if s.unidentified = errors.Is(err, wal.ErrHardStateLost); s.unidentified {
 		return nil // replica.Open returns a better error
 	}
 	if err != nil {

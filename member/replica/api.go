@@ -420,7 +420,7 @@ type (
 	// if it is bootstrapping a cluster.
 	OtherDiskEvent struct{ By raft.NodeID }
 	// OutvotedEvent reports that this member's state machine has diverged. At identifies an entry after which this
-	// member's state hash differs from the majority's. The member then refuses requests with [ErrOutvoted], delivers no
+	// member's state hash differs from the majority's. The member then refuses requests with [ErrDiverged], delivers no
 	// watch responses and offers no snapshot. The driver should end its clients' streams and its snapshot transfers.
 	OutvotedEvent struct{ At raft.EntryID }
 	// JobDoneEvent reports a finished [Job] to its owner.

@@ -307,7 +307,7 @@ func sameProcess(a, b state.RequestID) bool {
 // readLocal serves a serializable read.
 func (a *Apply) readLocal(r *Request) {
 	if a.verdict.outvoted.Load() {
-		r.Done(Reply{Err: ErrOutvoted})
+		r.Done(Reply{Err: ErrDiverged})
 		return
 	}
 	a.readUntil = a.now + uint64(10*a.cfg.ElectionTicks)

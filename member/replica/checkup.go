@@ -18,7 +18,7 @@ type Checkup struct {
 	// Snapshots lists all snapshots, oldest first.
 	Snapshots []CheckedSnapshot
 	// Start is the error that [Open] would return for these directories, or nil if the member could start. Pass the
-	// error to [Forgetful] to learn whether the member could recover by rejoining its cluster.
+	// error to [MustRejoin] to learn whether the member could recover by rejoining its cluster.
 	Start error
 	// SnapshotAhead is true if Salvaged is from a snapshot that ends after the WAL, whereas a start would continue from
 	// the WAL.

@@ -41,7 +41,7 @@ func TestCheckForetellsStart(t *testing.T) {
 			foretold, lost = found.Start, len(found.Log.Faults)
 		}
 		r, err := Open(m.config())
-		if (err == nil) != (foretold == nil) || Forgetful(err) != Forgetful(foretold) {
+		if (err == nil) != (foretold == nil) || MustRejoin(err) != MustRejoin(foretold) {
 			t.Errorf("%s\ncheck: %v\nstart: %v", what, foretold, err)
 		}
 		if err != nil {

@@ -141,7 +141,7 @@ func (m *member) step(ev Event) {
 	actor := m.r.Actor(ActorOf(ev))
 	actor.Step(ev, &out)
 	actor.Flush(&out)
-	if errors.Is(out.Fatal, ErrForgotten) || errors.Is(out.Fatal, ErrCopied) || errors.Is(out.Fatal, ErrOutvoted) || errors.Is(out.Fatal, wal.ErrCorrupt) {
+	if errors.Is(out.Fatal, ErrStateLost) || errors.Is(out.Fatal, ErrCopied) || errors.Is(out.Fatal, ErrDiverged) || errors.Is(out.Fatal, wal.ErrCorrupt) {
 		m.ended = out.Fatal
 		m.crash()
 		return

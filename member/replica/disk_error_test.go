@@ -93,7 +93,7 @@ func TestOpenReportsFailedSyncOfSnapshotDir(t *testing.T) {
 		t.Errorf("full disk: %v, want the corrupt entries", err)
 	}
 	m.fs.SetInjector(disk.FailOn(disk.OpSyncDir, "/snap", 1, 1, disk.ErrIO))
-	if _, err := Open(m.config()); !errors.Is(err, wal.ErrFailed) || !errors.Is(err, disk.ErrIO) || Forgetful(err) {
+	if _, err := Open(m.config()); !errors.Is(err, wal.ErrFailed) || !errors.Is(err, disk.ErrIO) || MustRejoin(err) {
 		t.Errorf("I/O error: %v, want a disk failure", err)
 	}
 }

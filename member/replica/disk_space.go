@@ -31,7 +31,7 @@ func (c *Core) shortOfRoom() bool {
 	switch {
 	case c.node.Role() == raft.Leader:
 		// space.noQuorum is updated only once per tick, so ask Raft directly if the local disk is full.
-		return c.space.noQuorum || c.log.low && c.node.ShortOfRoom()
+		return c.space.noQuorum || c.log.low && c.node.QuorumLacksSpace()
 	case c.log.stuck && !c.FullBesideQuorum():
 		return true // the command might need this follower's disk, and would then time out
 	}
@@ -41,7 +41,7 @@ func (c *Core) shortOfRoom() bool {
 // checkClusterSpace updates Core.space. It is called at every tick. A leader's report that a quorum has space counts for an
 // election timeout, because a new leader must hear from its followers before it can repeat the report.
 func (c *Core) checkClusterSpace() {
-	c.space.noQuorum = c.node.Role() == raft.Leader && c.node.ShortOfRoom()
+	c.space.noQuorum = c.node.Role() == raft.Leader && c.node.QuorumLacksSpace()
 	if c.node.OthersHaveRoom() {
 		c.space.othersRoomUntil = c.now + uint64(c.cfg.ElectionTicks)
 	}
@@ -64,7 +64,7 @@ func (c *Core) reserveChanged(low bool) {
 // the condition to the leader.
 func (c *Core) setLow(low bool) {
 	c.log.low = low
-	c.node.SetNoRoom(low)
+	c.node.SetLowSpace(low)
 }
 
 // noteRefused records that the leader has refused a forwarded command because it is overloaded or out of disk space.

@@ -9,13 +9,13 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// ErrOutvoted means that this member's state has diverged: its state hash differs from the majority's. It is the
+// ErrDiverged means that this member's state has diverged: its state hash differs from the majority's. It is the
 // member's fatal error. Until the exit, it is also the error of a refused [Request], which then had no effect.
-var ErrOutvoted = errors.New("replica: this member's state differs from that of a majority")
+var ErrDiverged = errors.New("replica: this member's state differs from that of a majority")
 
 func divergedError(cfg *Config, at raft.Index) error {
 	return fmt.Errorf("%w after entry %d. All members applied the same commands, so the cause is faulty memory or a bug. "+
-		"The data in %s can't be trusted; the member must rejoin and resynchronize from its peers. Test this machine's memory", ErrOutvoted, at, cfg.Dir)
+		"The data in %s can't be trusted; the member must rejoin and resynchronize from its peers. Test this machine's memory", ErrDiverged, at, cfg.Dir)
 }
 
 // verdict records that this member is outvoted. From then on, the member's state must not reach a client or a peer,
@@ -31,7 +31,7 @@ func (v *verdict) screen(reply Reply) Reply {
 	case reply.Result != nil:
 		return Reply{Err: ErrStopped}
 	}
-	return Reply{Err: ErrOutvoted}
+	return Reply{Err: ErrDiverged}
 }
 
 // resignLeases ends the lease duties of an outvoted leader, whose state may lack a lease or have a wrong TTL. Followers
@@ -71,12 +71,12 @@ func (c *Core) checkOutvoted(out *Output) {
 		return
 	}
 	o.ended = true
-	c.fenceAndExit(raft.PeerMark{Match: o.at}, divergedError(&c.cfg, o.at), out)
+	c.fenceAndExit(raft.HighWaterMark{Match: o.at}, divergedError(&c.cfg, o.at), out)
 }
 
 // isOutvoted reports whether a fence record says that this member's state diverged from the majority's. A fence
 // record stores why the disk must not be used again (see Core.fenceAndExit).
-func isOutvoted(own raft.PeerMark) bool { return own.Boot == 0 && own.Match > 0 }
+func isOutvoted(own raft.HighWaterMark) bool { return own.Boot == 0 && own.Match > 0 }
 
 // checkOutvotedBefore returns an error if an earlier run recorded in the WAL's superblock that this member's state
 // diverged from the majority's. It is called when the WAL can't be opened, and the divergence is then reported

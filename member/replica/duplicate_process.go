@@ -31,7 +31,7 @@ func (l *Log) exitDuplicate(ev copiedEvent, out *Output) {
 		out.Fatal = ev.Err
 	case l.duplicate == nil:
 		l.duplicate = ev.Err
-		l.wal.TakeBackStart()
+		l.wal.UndoBoot()
 	}
 }
 

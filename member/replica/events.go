@@ -53,7 +53,7 @@ type (
 	// that this member has seen of a peer, and serves to detect a rollback of that peer's disk. If Fenced is set, the
 	// process exits with that error once the superblock is written.
 	peerMarksEvent struct {
-		Peers  []raft.PeerMark
+		Peers  []raft.HighWaterMark
 		Fenced error
 	}
 	// copiedEvent (core → log) asks to exit with Err, because another process is running as the same member. Unheard

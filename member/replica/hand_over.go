@@ -68,7 +68,7 @@ func (c *Core) checkDisk(out *Output) {
 	held := c.node.HeldByOthers()
 	h.noteLate(held, c.node.PersistedIndex(), c.now)
 	h.pace.sample(held, c.node.Checkpoint().End.Index, c.now)
-	if !c.node.OthersSuffice() {
+	if !c.node.PeersHaveQuorum() {
 		// The other members can't commit without this leader. Discard the latency measurement, because time spent
 		// waiting for an unreachable member says nothing about that member's disk.
 		h.pace = pace{}
@@ -135,7 +135,7 @@ func (p *pace) ticks(now uint64) uint64 {
 func (h *handOver) reason(c *Core) HandOverReason {
 	election := uint64(c.cfg.ElectionTicks)
 	switch {
-	case !c.node.OthersSuffice():
+	case !c.node.PeersHaveQuorum():
 	case c.outvoted.at != 0:
 		return HandOverOutvoted
 	case c.log.low:

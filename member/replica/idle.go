@@ -44,7 +44,7 @@ func (c *Core) idleTicks() int {
 	if requests > 0 || c.log.low || len(c.joining) > 0 || c.outvoted.at != 0 {
 		return 0
 	}
-	if c.role == raft.Leader && c.space.noQuorum != c.node.ShortOfRoom() {
+	if c.role == raft.Leader && c.space.noQuorum != c.node.QuorumLacksSpace() {
 		return 0
 	}
 	idle := min(c.node.IdleTicks(), c.readIdleTicks(), ticksBefore(c.admission.LagsFrom(), c.now))

@@ -64,7 +64,7 @@ func (l *Log) Step(ev Event, out *Output) {
 	case promiseEvent:
 		l.promise(ev.Hard)
 	case peerMarksEvent:
-		l.savePeerMarks(ev)
+		l.saveHighWaterMarks(ev)
 		out.Events = append(out.Events, marksTakenEvent{})
 	case copiedEvent:
 		l.exitDuplicate(ev, out)

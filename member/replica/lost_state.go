@@ -8,21 +8,21 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// ErrForgotten means that the member has lost durable state, because its data directory was rolled back
+// ErrStateLost means that the member has lost durable state, because its data directory was rolled back
 // to an older copy. A peer has seen a later state of this member than the disk held at startup, so the
 // disk may lack votes that the member cast or entries that it acknowledged.
-var ErrForgotten = errors.New("replica: this data directory was rolled back to an older state")
+var ErrStateLost = errors.New("replica: this data directory was rolled back to an older state")
 
-// rolledBackError returns an error that wraps ErrForgotten and instructs the operator. The message contrasts the
+// rolledBackError returns an error that wraps ErrStateLost and instructs the operator. The message contrasts the
 // state of this member that a peer has seen (mark) with the older state that the disk held at startup (found). The
 // source argument is the phrase that introduces the peer.
-func rolledBackError(cfg *Config, source string, mark raft.PeerMark, found raft.Life) error {
+func rolledBackError(cfg *Config, source string, mark raft.HighWaterMark, found raft.Epoch) error {
 	return fmt.Errorf("%w: %s boot %d of member %x at term %d with entry %d acknowledged; this is boot %d, and %s had term %d and entry %d. "+
 		"(If these positions match, another copy of this directory has run in the meantime.) The member may have lost votes or acknowledged entries, so it must not participate with this data. "+
 		"It rejoins by itself once a quorum reaches it at its listed peer URL; if it has moved, run holdfast member update. "+
 		"With --rejoin=never, move its data directory away, and replace the member: holdfast member remove %x; holdfast member add …. "+
 		"If too few members are left for a quorum, or this is the only member, see holdfast recover --help",
-		ErrForgotten, source, mark.Boot, uint64(cfg.Member), mark.Term, mark.Match, found.Boot, cfg.Dir, found.Term, found.Last, uint64(cfg.Member))
+		ErrStateLost, source, mark.Boot, uint64(cfg.Member), mark.Term, mark.Match, found.Boot, cfg.Dir, found.Term, found.Last, uint64(cfg.Member))
 }
 
 // checkNotFenced returns an error if an earlier run fenced this disk, that is, marked it as unusable because it was
@@ -37,7 +37,7 @@ func checkNotFenced(cfg *Config, rec *wal.Recovered) error {
 		case p.Boot == 0:
 			return otherDiskError(cfg)
 		default:
-			found := raft.Life{Boot: rec.Boot, Term: rec.HardState.Term, Last: rec.Last}
+			found := raft.Epoch{Boot: rec.Boot, Term: rec.HardState.Term, Last: rec.Last}
 			return rolledBackError(cfg, "before the last restart, a peer had seen", p, found)
 		}
 	}
@@ -47,13 +47,13 @@ func checkNotFenced(cfg *Config, rec *wal.Recovered) error {
 // otherDiskError returns the error for the case that peers have recorded a different disk ID (incarnation) for this
 // member. This happens if this member was started on an empty disk while those peers were down.
 func otherDiskError(cfg *Config) error {
-	return fmt.Errorf("%w: the cluster knows member %x with a different data directory, and %s lacks its votes and acknowledged entries; if no quorum still has its data, see holdfast recover --help", ErrForgotten, uint64(cfg.Member), cfg.Dir)
+	return fmt.Errorf("%w: the cluster knows member %x with a different data directory, and %s lacks its votes and acknowledged entries; if no quorum still has its data, see holdfast recover --help", ErrStateLost, uint64(cfg.Member), cfg.Dir)
 }
 
 // exitOtherDisk marks this disk as unusable and exits, because peers have recorded a different disk ID (incarnation)
 // for this member.
 func (c *Core) exitOtherDisk(out *Output) {
-	c.fenceAndExit(raft.PeerMark{}, otherDiskError(&c.cfg), out)
+	c.fenceAndExit(raft.HighWaterMark{}, otherDiskError(&c.cfg), out)
 }
 
 // fenceAndExit asks the log actor to write a fence record to the WAL's superblock, and then to exit with err. A fence
@@ -62,20 +62,20 @@ func (c *Core) exitOtherDisk(out *Output) {
 //   - Boot > 0: the disk was rolled back. The record is the later state of this member that a peer had seen.
 //   - Boot = 0, Match > 0: the state diverged from the majority's after entry Match.
 //   - Boot = 0, Match = 0: the peers have recorded a different disk ID for this member.
-func (c *Core) fenceAndExit(own raft.PeerMark, err error, out *Output) {
+func (c *Core) fenceAndExit(own raft.HighWaterMark, err error, out *Output) {
 	if c.fencing {
 		// A fence record was already sent to the log actor, which keeps only the first. Without this check, every
 		// refused connection would queue another record.
 		return
 	}
 	c.fencing = true
-	list, _, _ := c.node.PeerMarks()
+	list, _, _ := c.node.HighWaterMarks()
 	own.ID = c.cfg.Member
-	out.Events = append(out.Events, peerMarksEvent{Peers: append([]raft.PeerMark{own}, list...), Fenced: err})
+	out.Events = append(out.Events, peerMarksEvent{Peers: append([]raft.HighWaterMark{own}, list...), Fenced: err})
 }
 
 // savedMarks tracks which version of the peer marks the core has sent to the log actor for saving. A peer mark
-// ([raft.PeerMark]) is the most advanced state that this member has seen of a peer.
+// ([raft.HighWaterMark]) is the most advanced state that this member has seen of a peer.
 type savedMarks struct {
 	urgentChanges, changes uint64
 	due                    uint64 // tick of the next save, unless an urgent change occurs
@@ -83,14 +83,14 @@ type savedMarks struct {
 }
 
 // flushMarks asks the log actor to save the most advanced state that this member has seen of each peer
-// ([raft.PeerMark]), so that a rollback of a peer's disk is detected even after this member restarts. Urgent changes (a
+// ([raft.HighWaterMark]), so that a rollback of a peer's disk is detected even after this member restarts. Urgent changes (a
 // peer's restart, a new term or a detected rollback) are saved immediately, and other changes once per second.
 func (c *Core) flushMarks(out *Output) {
 	urgentChanges, changes := c.node.MarksMoved()
 	if c.marks.inFlight || urgentChanges == c.marks.urgentChanges && (changes == c.marks.changes || c.now < c.marks.due) {
 		return
 	}
-	list, _, _ := c.node.PeerMarks()
+	list, _, _ := c.node.HighWaterMarks()
 	c.marks = savedMarks{urgentChanges: urgentChanges, changes: changes, due: c.now + uint64(max(1_000_000/c.cfg.TickMicros, 1)), inFlight: true}
 	out.Events = append(out.Events, peerMarksEvent{Peers: list})
 }
@@ -98,13 +98,13 @@ func (c *Core) flushMarks(out *Output) {
 // fenced marks this member's disk as unusable and exits. It is called when a peer has proved that the disk was rolled
 // back to an older state.
 func (c *Core) fenced(f *raft.FenceNotice, out *Output) {
-	c.fenceAndExit(f.Mark, rolledBackError(&c.cfg, fmt.Sprintf("member %x has seen", uint64(f.By)), f.Mark, f.Life), out)
+	c.fenceAndExit(f.Mark, rolledBackError(&c.cfg, fmt.Sprintf("member %x has seen", uint64(f.By)), f.Mark, f.Epoch), out)
 }
 
-// savePeerMarks schedules a superblock write with the most advanced state that this member has seen of each peer. If
+// saveHighWaterMarks schedules a superblock write with the most advanced state that this member has seen of each peer. If
 // ev.Fenced is set, the list includes a record that marks this disk as unusable (see Core.fenceAndExit). Later
 // updates are then ignored, and the process exits once the record is durable.
-func (l *Log) savePeerMarks(ev peerMarksEvent) {
+func (l *Log) saveHighWaterMarks(ev peerMarksEvent) {
 	if l.fenced != nil {
 		return
 	}
@@ -120,8 +120,8 @@ func (l *Log) exitIfFenced(out *Output) {
 	}
 }
 
-// Forgetful reports whether an error from [Open] or from a running member means that the member's
+// MustRejoin reports whether an error from [Open] or from a running member means that the member's
 // durable state is lost or untrustworthy. Such a member can rejoin its cluster with [ReadmitMember].
-func Forgetful(err error) bool {
-	return errors.Is(err, ErrForgotten) || errors.Is(err, ErrOutvoted) || errors.Is(err, wal.ErrAmnesiac) || errors.As(err, new(*wal.CorruptError)) || errors.Is(err, errNoSnapshot)
+func MustRejoin(err error) bool {
+	return errors.Is(err, ErrStateLost) || errors.Is(err, ErrDiverged) || errors.Is(err, wal.ErrHardStateLost) || errors.As(err, new(*wal.CorruptError)) || errors.Is(err, errNoSnapshot)
 }

@@ -58,7 +58,7 @@ func TestOldDiskIsFound(t *testing.T) {
 				t.Errorf("it says %s", text)
 			}
 			cl.leader().mustPut("k", "3")
-			if _, err := Open(m.config()); !errors.Is(err, ErrForgotten) {
+			if _, err := Open(m.config()); !errors.Is(err, ErrStateLost) {
 				t.Errorf("a second start: %v", err)
 			}
 			for _, o := range cl.nodes {

@@ -92,7 +92,7 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 	if err != nil {
 		reason := cmp.Or(checkOutvotedBefore(cfg), err)
 		if errors.Is(err, wal.ErrFailed) {
-			reason = err // after ErrOutvoted the process would continue, and could repeat a sync that has failed
+			reason = err // after ErrDiverged the process would continue, and could repeat a sync that has failed
 		}
 		return nil, nil, reason
 	}
@@ -162,7 +162,7 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Apply.origin.Seq = firstSeq(node.Life().Nonce)
+	r.Apply.origin.Seq = firstSeq(node.Epoch().Nonce)
 	r.Apply.pending.restartAt(r.Apply.origin.Seq + 1)
 	log.CountFrom(meta.Last.Index)
 	r.Log = &Log{cfg: cfg, wal: log, newest: meta, retire: r.retire, scrub: newScrubber(&cfg, dir, rec, meta.Last)}

@@ -81,7 +81,7 @@ func (a *Apply) checkOvertaken(out *Output) {
 // renumber makes the IDs of further requests follow the given ID.
 func (c *Core) renumber(latest state.RequestID, out *Output) {
 	c.origin.Boot = latest.Boot
-	c.origin.Seq = max(c.origin.Seq, latest.Seq) + seqGap(c.node.Life().Nonce)
+	c.origin.Seq = max(c.origin.Seq, latest.Seq) + seqGap(c.node.Epoch().Nonce)
 	c.pendingFrom = c.origin.Seq + 1
 	c.admission.SetOrigin(c.origin)
 	// A forward frame names one boot number for all its requests, so a queued copy would be sent under another ID.

@@ -113,13 +113,13 @@ func (m *member) disown() {
 	m.c.t.Helper()
 	m.start()
 	log := m.r.Log.wal
-	log.SetPeers([]raft.PeerMark{{ID: m.id, Boot: 9, Term: 99, Match: 1000}})
+	log.SetPeers([]raft.HighWaterMark{{ID: m.id, Boot: 9, Term: 99, Match: 1000}})
 	log.Checkpoint()
 	if err := log.RunJobs(); err != nil {
 		m.c.t.Fatal(err)
 	}
 	m.crash()
-	if _, err := Open(m.config()); !Forgetful(err) {
+	if _, err := Open(m.config()); !MustRejoin(err) {
 		m.c.t.Fatalf("it opens: %v", err)
 	}
 }

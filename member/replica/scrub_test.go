@@ -228,7 +228,7 @@ func TestLeaderWithUnreadableNewEntriesEnds(t *testing.T) {
 	other.crash() // so the third member can't win without l
 	c.deliver = nil
 	c.tick(100)
-	if damage := (*wal.CorruptError)(nil); !errors.As(l.ended, &damage) || !Forgetful(l.ended) {
+	if damage := (*wal.CorruptError)(nil); !errors.As(l.ended, &damage) || !MustRejoin(l.ended) {
 		t.Fatalf("it ended with %v", l.ended)
 	}
 	other.start()

@@ -120,20 +120,20 @@ func TestMemberWithWrongStateEnds(t *testing.T) {
 			}
 			led := m.r.Core.role == raft.Leader
 			c.tick(30)
-			if !errors.Is(m.ended, ErrOutvoted) {
+			if !errors.Is(m.ended, ErrDiverged) {
 				t.Fatalf("it ended with %v", m.ended)
 			}
 			if leads != led || c.leader() == m {
 				t.Errorf("it led: %t", led)
 			}
-			if _, err := Open(m.config()); !errors.Is(err, ErrOutvoted) || !Forgetful(err) {
+			if _, err := Open(m.config()); !errors.Is(err, ErrDiverged) || !MustRejoin(err) {
 				t.Fatalf("it starts with the same disk: %v", err)
 			}
 			if found, err := Salvage(m.fs, "/data", "/data"); err != nil || !strings.Contains(strings.Join(found.Missing, "; "), "can't be trusted") {
 				t.Errorf("who recovers a cluster from it isn't warned: %+v, %v", found, err)
 			}
 			m.overwrite("/data/0000000000000001.wal", 8*4096)
-			if _, err := Open(m.config()); !errors.Is(err, ErrOutvoted) {
+			if _, err := Open(m.config()); !errors.Is(err, ErrDiverged) {
 				t.Errorf("with a damaged log it is a member like others, whose log and snapshots may be of use: %v", err)
 			}
 			c.readmit(c.leader(), MemberChange{ID: m.id, Incarnation: 77})

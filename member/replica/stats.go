@@ -50,4 +50,4 @@ func (c *Core) Status() raft.Status { return c.node.Status() }
 
 // Nonce returns a random number that distinguishes this process from others that run as the same member
 // (see [transport.Process]).
-func (c *Core) Nonce() uint64 { return c.node.Life().Nonce }
+func (c *Core) Nonce() uint64 { return c.node.Epoch().Nonce }

@@ -39,7 +39,7 @@ func (c *Core) submit(r *Request) {
 		return
 	}
 	if c.outvoted.at != 0 && !r.Unawaited {
-		r.Done(Reply{Err: ErrOutvoted})
+		r.Done(Reply{Err: ErrDiverged})
 		return
 	}
 	if err := c.checkOverload(r); err != nil {

@@ -18,11 +18,11 @@ type fixedHead struct {
 }
 
 func (b fixedHead) Head() Head { return b.head }
-func (fixedHead) SubmitFrom(context.Context, auth.Caller, state.Body, func(*state.Result, error)) bool {
+func (fixedHead) ProposeAsync(context.Context, auth.Caller, state.Body, func(*state.Result, error)) bool {
 	return true
 }
-func (fixedHead) LookFrom(context.Context, bool, func(*state.View, error)) bool { return true }
-func (fixedHead) Renew(int64, func(int64, error)) bool                          { return true }
+func (fixedHead) ViewAsync(context.Context, bool, func(*state.View, error)) bool { return true }
+func (fixedHead) Renew(int64, func(int64, error)) bool                           { return true }
 
 func TestConditionsThatLeaveTheFastPath(t *testing.T) {
 	key := []byte("k")

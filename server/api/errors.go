@@ -70,7 +70,7 @@ var grpcErrors = map[error]error{
 	replica.ErrTimeoutApplied:      rpctypes.ErrGRPCTimeoutWaitAppliedIndex,
 	replica.ErrTooManyRequests:     rpctypes.ErrGRPCRequestTooManyRequests,
 	replica.ErrDiskStalled:         errDiskStalled,
-	replica.ErrOutvoted:            errOutvoted,
+	replica.ErrDiverged:            errOutvoted,
 	replica.ErrStopped:             condition.Stopped.Err(),
 	replica.ErrUnhealthy:           rpctypes.ErrGRPCUnhealthy,
 

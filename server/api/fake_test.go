@@ -69,17 +69,17 @@ func newFake(t testing.TB) *fakeBackend {
 
 // The fake has no fast path, never strands, and drains when it stops.
 
-func (*fakeBackend) SubmitFrom(context.Context, auth.Caller, state.Body, func(*state.Result, error)) bool {
+func (*fakeBackend) ProposeAsync(context.Context, auth.Caller, state.Body, func(*state.Result, error)) bool {
 	return false
 }
-func (*fakeBackend) LookFrom(context.Context, bool, func(*state.View, error)) bool { return false }
-func (*fakeBackend) Renew(int64, func(int64, error)) bool                          { return false }
-func (*fakeBackend) ProposeUnawaited(auth.Caller, state.Body)                      {}
-func (*fakeBackend) Stranded() <-chan struct{}                                     { return nil }
-func (b *fakeBackend) Draining() <-chan struct{}                                   { return b.stopped }
-func (*fakeBackend) OpenFeed() feed.Source                                         { panic("the fake has no feed") }
-func (*fakeBackend) Activity() *activity.Registry                                  { panic("the fake records no clients") }
-func (*fakeBackend) KnownMembers() []diagnosis.Member                              { return nil }
+func (*fakeBackend) ViewAsync(context.Context, bool, func(*state.View, error)) bool { return false }
+func (*fakeBackend) Renew(int64, func(int64, error)) bool                           { return false }
+func (*fakeBackend) ProposeUnawaited(auth.Caller, state.Body)                       {}
+func (*fakeBackend) Stranded() <-chan struct{}                                      { return nil }
+func (b *fakeBackend) Draining() <-chan struct{}                                    { return b.stopped }
+func (*fakeBackend) OpenFeed() feed.Source                                          { panic("the fake has no feed") }
+func (*fakeBackend) Activity() *activity.Registry                                   { panic("the fake records no clients") }
+func (*fakeBackend) KnownMembers() []diagnosis.Member                               { return nil }
 
 // LeaderLost always holds a value, so a Guard keeps polling the field leaderless.
 func (*fakeBackend) LeaderLost() <-chan struct{} {

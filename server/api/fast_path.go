@@ -17,21 +17,21 @@ import (
 // member's local state and then only wait for the cluster. Such a "direct" request completes
 // through a callback, so no goroutine blocks on it:
 //
-//	Begin ─▶ Direct.SubmitFrom or LookFrom ─▶ the cluster ─▶ ready ─▶ Outcome.Response
+//	Begin ─▶ Direct.ProposeAsync or ViewAsync ─▶ the cluster ─▶ ready ─▶ Outcome.Response
 //
 // Local state may be stale, so the fast path never rejects a request because of it. If a check
 // fails, the request takes the slow path: the Service's ordinary method, which runs on its own
 // goroutine and can consult the cluster before it returns an error.
 
 // Direct is the asynchronous part of a Backend. The backend may defer submitted
-// requests until the RPC server signals the end of a batch (rpc.Options.Begun).
+// requests until the RPC server signals the end of a batch (rpc.Options.Flush).
 type Direct interface {
-	// SubmitFrom is the asynchronous form of Backend.Propose. If it returns false, the caller must use
+	// ProposeAsync is the asynchronous form of Backend.Propose. If it returns false, the caller must use
 	// Propose instead. Otherwise ready is called exactly once, and must not block.
-	SubmitFrom(ctx context.Context, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool
-	// LookFrom is the asynchronous form of Backend.View, with the same contract as SubmitFrom.
-	LookFrom(ctx context.Context, linearizable bool, ready func(*state.View, error)) bool
-	// Renew is the asynchronous form of Backend.KeepAlive, with the same contract as SubmitFrom.
+	ProposeAsync(ctx context.Context, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool
+	// ViewAsync is the asynchronous form of Backend.View, with the same contract as ProposeAsync.
+	ViewAsync(ctx context.Context, linearizable bool, ready func(*state.View, error)) bool
+	// Renew is the asynchronous form of Backend.KeepAlive, with the same contract as ProposeAsync.
 	Renew(lease int64, ready func(ttl int64, err error)) bool
 }
 
@@ -150,11 +150,11 @@ func (o *Outcome) write(cost int64, body state.Body) bool {
 			return false
 		}
 	}
-	return s.backend.SubmitFrom(o.ctx, caller, body, o.onApplied)
+	return s.backend.ProposeAsync(o.ctx, caller, body, o.onApplied)
 }
 
 func (o *Outcome) look(linearizable bool) bool {
-	return o.service.backend.LookFrom(o.ctx, linearizable, o.onSeen)
+	return o.service.backend.ViewAsync(o.ctx, linearizable, o.onSeen)
 }
 
 func (o *Outcome) applied(result *state.Result, err error) {

@@ -24,7 +24,7 @@ func (b promptBackend) View(ctx context.Context, linearizable bool) (*state.View
 	return b.fakeBackend.View(ctx, linearizable)
 }
 
-func (b promptBackend) LookFrom(_ context.Context, linearizable bool, ready func(*state.View, error)) bool {
+func (b promptBackend) ViewAsync(_ context.Context, linearizable bool, ready func(*state.View, error)) bool {
 	ready(b.View(bg, linearizable))
 	return true
 }

@@ -14,11 +14,11 @@ import (
 // directBackend takes all direct requests, and answers none.
 type directBackend struct{ *fakeBackend }
 
-func (directBackend) SubmitFrom(context.Context, auth.Caller, state.Body, func(*state.Result, error)) bool {
+func (directBackend) ProposeAsync(context.Context, auth.Caller, state.Body, func(*state.Result, error)) bool {
 	return true
 }
-func (directBackend) LookFrom(context.Context, bool, func(*state.View, error)) bool { return true }
-func (directBackend) Renew(int64, func(int64, error)) bool                          { return true }
+func (directBackend) ViewAsync(context.Context, bool, func(*state.View, error)) bool { return true }
+func (directBackend) Renew(int64, func(int64, error)) bool                           { return true }
 
 // The answers of direct requests are made one after the other for each client. So a request that
 // may take long isn't one.

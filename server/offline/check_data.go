@@ -239,7 +239,7 @@ func (c *DataCheck) judge(why error, config raft.Configuration) {
 		c.Verdict = DataStarts
 	case why == nil:
 		c.Verdict = DataMends
-	case replica.Forgetful(why) && c.OtherVoters:
+	case replica.MustRejoin(why) && c.OtherVoters:
 		c.Verdict, c.Repairable = DataNeedsCluster, replica.Repairable(why)
 	default:
 		c.Verdict = DataNeedsOperator

@@ -3,7 +3,7 @@ package main
 // lifeMutants are about disks that are exchanged for older copies of themselves.
 var lifeMutants = []mutant{
 	{id: "73a", name: "a peer's lower or repeated boot count is not detected", edits: []edit{
-		{"raft/rollback.go", "	case p.Nonce == 0 || m.Life.Boot < p.Boot:\n", "	case p.Nonce == 0:\n"},
+		{"raft/rollback.go", "	case p.Nonce == 0 || m.Epoch.Boot < p.Boot:\n", "	case p.Nonce == 0:\n"},
 		{"raft/rollback.go", "return l.Boot < p.Boot || l.Nonce != p.Nonce", "return false"},
 	}, faults: "old-disk,kill"},
 	{id: "73b", name: "a member continues after it is told that it has lost state", edits: []edit{

@@ -20,7 +20,7 @@
 //     is at home (home.go). After `member update`, the original may still run at the old URL.
 //  2. Every other voter reports that it knows of no rival. The process then claims the member's
 //     identity, and may send only raft.Announce. It is confirmed once every voter has received that
-//     message. Each voter's raft.PeerMark then identifies this process, so Raft rejects the
+//     message. Each voter's raft.HighWaterMark then identifies this process, so Raft rejects the
 //     original process if that returns later.
 //  3. The operator confirms the process (Config.Vouched).
 //

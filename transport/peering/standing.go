@@ -262,15 +262,15 @@ func (t *Table) outdated(p *peer, h *transport.Hello) bool {
 		return false
 	}
 	mark := t.config.Mark(p.id)
-	return mark.Incarnation == h.Incarnation && mark.Contradicts(raft.Life{Boot: h.Boot, Nonce: h.Nonce, Term: h.Term, Last: h.Durable.Index})
+	return mark.Incarnation == h.Incarnation && mark.Contradicts(raft.Epoch{Boot: h.Boot, Nonce: h.Nonce, Term: h.Term, Last: h.Durable.Index})
 }
 
 // MarkOf returns the element of marks for the member id, or the zero value.
-func MarkOf(marks []raft.PeerMark, id raft.NodeID) raft.PeerMark {
-	if i := slices.IndexFunc(marks, func(m raft.PeerMark) bool { return m.ID == id }); i >= 0 {
+func MarkOf(marks []raft.HighWaterMark, id raft.NodeID) raft.HighWaterMark {
+	if i := slices.IndexFunc(marks, func(m raft.HighWaterMark) bool { return m.ID == id }); i >= 0 {
 		return marks[i]
 	}
-	return raft.PeerMark{}
+	return raft.HighWaterMark{}
 }
 
 // digest returns an order-independent hash of the IDs of all voters but except.

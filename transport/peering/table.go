@@ -27,7 +27,7 @@ type Config struct {
 	// Home is the last result of Table.Home on this data directory.
 	Home transport.Home
 	// Mark, if not nil, returns Raft's high-water mark of a member's durable state.
-	Mark func(raft.NodeID) raft.PeerMark
+	Mark func(raft.NodeID) raft.HighWaterMark
 	// Keys, if not nil, can close the port to strangers. SetMembers and Update use and change the Keyring.
 	Keys *Keyring
 }

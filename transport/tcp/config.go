@@ -47,10 +47,10 @@ type Config struct {
 	// Home is the last result of Transport.Home on this member's disk. Peers treat a process that they reach at
 	// another URL like a process that they can't dial. The zero value includes every URL.
 	Home transport.Home
-	// Mark, if set, returns the high-water mark of a member's durable state (see raft.Node.PeerMarks). A process that
+	// Mark, if set, returns the high-water mark of a member's durable state (see raft.Node.HighWaterMarks). A process that
 	// claims to be that member is ignored if it can't be dialed and its disk is behind the mark. Mark must not block
 	// or call the Transport.
-	Mark func(raft.NodeID) raft.PeerMark
+	Mark func(raft.NodeID) raft.HighWaterMark
 
 	// DialTLS and ListenTLS are called for every TLS connection, so that certificates can change while the
 	// process runs. If they are nil, https and unixs URLs can't be used. ListenTLS also serves relayed

@@ -13,7 +13,7 @@ import (
 
 // "holdfast wal" exits with the server's code for a WAL that the server can't use.
 func TestWALErrorCode(t *testing.T) {
-	for _, err := range []error{&wal.CorruptError{}, fmt.Errorf("open: %w", wal.ErrAmnesiac), fmt.Errorf("open: %w", wal.ErrVersion)} {
+	for _, err := range []error{&wal.CorruptError{}, fmt.Errorf("open: %w", wal.ErrHardStateLost), fmt.Errorf("open: %w", wal.ErrVersion)} {
 		if got := cli.ExitCode(walError(err)); got != cli.ExitData || got != serve.StartCode(err) {
 			t.Errorf("%v: holdfast wal gives %d, the server %d", err, got, serve.StartCode(err))
 		}

@@ -15,7 +15,7 @@ import (
 
 // Unusable reports whether err means that the WAL can't be used in its current state.
 func Unusable(err error) bool {
-	return errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrAmnesiac) || errors.Is(err, wal.ErrVersion)
+	return errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrHardStateLost) || errors.Is(err, wal.ErrVersion)
 }
 
 // StartCode returns the exit code for a server that failed to start. After a boot, the listen address and DNS may
@@ -37,7 +37,7 @@ func serverCode(err error) int {
 	switch {
 	case errors.Is(err, recovery.ErrReadFailed): // the data may be intact, so a supervisor must retry
 		return cli.ExitDisk
-	case Unusable(err), errors.Is(err, replica.ErrIdentity), errors.Is(err, replica.ErrForgotten),
+	case Unusable(err), errors.Is(err, replica.ErrIdentity), errors.Is(err, replica.ErrStateLost),
 		errors.Is(err, server.ErrInconsistent), errors.Is(err, server.ErrForeign), errors.Is(err, server.ErrRefused),
 		errors.Is(err, server.ErrImportIncomplete), errors.Is(err, server.ErrMemberFolder):
 		return cli.ExitData

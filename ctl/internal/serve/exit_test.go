@@ -30,9 +30,9 @@ func TestServerCode(t *testing.T) {
 		{path(syscall.EROFS), cli.ExitDisk},
 		{errors.Join(recovery.ErrReadFailed, &wal.CorruptError{}), cli.ExitDisk},
 		{&wal.CorruptError{}, cli.ExitData},
-		{fmt.Errorf("open: %w", wal.ErrAmnesiac), cli.ExitData},
+		{fmt.Errorf("open: %w", wal.ErrHardStateLost), cli.ExitData},
 		{fmt.Errorf("open: %w", wal.ErrVersion), cli.ExitData},
-		{fmt.Errorf("open: %w", replica.ErrForgotten), cli.ExitData},
+		{fmt.Errorf("open: %w", replica.ErrStateLost), cli.ExitData},
 		{path(os.ErrPermission), cli.ExitNo},
 		{errors.New("--name must not be empty"), cli.ExitNo},
 	} {

@@ -78,7 +78,7 @@ func (w *world) pin() *Pin {
 // used checks the last endpoint first, and returns "+" for each endpoint that passes and "x" for each other endpoint.
 func used(t *testing.T, p *Pin) (result string) {
 	for i := len(p.Endpoints()) - 1; i >= 0; i-- {
-		time.Sleep(answerLife)
+		time.Sleep(answerEpoch)
 		if p.Check(t.Context(), strconv.Itoa(i)) == nil {
 			result = "+" + result
 		} else {

@@ -113,7 +113,7 @@ var refusals = []error{
 	rpctypes.ErrGRPCNoLeader,
 	rpctypes.ErrGRPCLeaderChanged, // only reads fail this way
 	rpctypes.ErrGRPCNotSupportedForLearner,
-	api.ToGRPC(replica.ErrOutvoted),
+	api.ToGRPC(replica.ErrDiverged),
 }
 
 func turnedAway(err error) bool {

@@ -67,7 +67,7 @@ func TestOutcomes(t *testing.T) {
 		"unknown method":         {errRefused, 2, responds(errMethod), errRefused, 1},
 		"limit at the leader":    {errRefused, 2, responds(rpctypes.ErrGRPCRequestTooManyRequests), errRefused, 1},
 		"deposed leader":         {errRefused, 2, responds(rpctypes.ErrGRPCNoLeader), errRefused, 1},
-		"outvoted leader":        {errRefused, 2, responds(api.ToGRPC(replica.ErrOutvoted)), errRefused, 1},
+		"outvoted leader":        {errRefused, 2, responds(api.ToGRPC(replica.ErrDiverged)), errRefused, 1},
 		"expired token":          {errRefused, 2, responds(rpctypes.ErrGRPCInvalidAuthToken), rpctypes.ErrGRPCInvalidAuthToken, 1},
 		"leader stops":           {errRefused, 2, responds(rpctypes.ErrGRPCStopped), rpctypes.ErrGRPCStopped, 1},
 		"unknown local outcome":  {rpctypes.ErrGRPCTimeout, 2, responds(nil), rpctypes.ErrGRPCTimeout, 0},

@@ -106,7 +106,7 @@ func (d *driver) setAddressBook(members []raft.Member) {
 	}
 }
 
-// lastProcess identifies the latest run of a peer's process, according to the raft.PeerMark that this member
+// lastProcess identifies the latest run of a peer's process, according to the raft.HighWaterMark that this member
 // recovered from its WAL at startup. It returns zero if there is no such record, or if the record shows that the
 // peer's disk was rolled back.
 func (d *driver) lastProcess(id raft.NodeID) transport.Process {

@@ -32,7 +32,7 @@ type driver struct {
 	log       *slog.Logger
 	metrics   *metrics.Metrics
 
-	// trusted is canceled, with the cause replica.ErrOutvoted, when the member's state is found to be wrong.
+	// trusted is canceled, with the cause replica.ErrDiverged, when the member's state is found to be wrong.
 	trusted  context.Context
 	distrust context.CancelCauseFunc
 
@@ -49,8 +49,8 @@ type driver struct {
 	// afterFlush is called after actor id has processed a batch of events, while the actor is still locked. It
 	// copies the state that other goroutines need. ticked is true if the batch included a clock tick.
 	afterFlush  func(id replica.ActorID, ticked bool, out *replica.Output)
-	onResponses atomic.Pointer[func()] // set by Member.OnAnswers; may be nil
-	// pendingActors is the actorSet of actors that have queued requests and that Member.Begun must run or wake.
+	onResponses atomic.Pointer[func()] // set by Member.OnResponses; may be nil
+	// pendingActors is the actorSet of actors that have queued requests and that Member.Flush must run or wake.
 	pendingActors atomic.Uint32
 
 	listeners []net.Listener

@@ -25,8 +25,8 @@ type monitor struct {
 	began   time.Time
 	ticked  time.Time // time of the last Monitor.Tick; accessed only while running the core actor
 	serving atomic.Bool
-	marks   atomic.Pointer[[]raft.PeerMark] // what each peer has reported as durable; see publishMarks
-	ask     chan string                     // peer URLs that AskPeers should query
+	marks   atomic.Pointer[[]raft.HighWaterMark] // what each peer has reported as durable; see publishMarks
+	ask     chan string                          // peer URLs that AskPeers should query
 }
 
 // asksMax bounds the requests that AskPeers sends: at most asksMax run at once, and at most asksMax are queued.
@@ -99,14 +99,14 @@ func (m *Member) tickMonitor(now time.Time) {
 }
 
 // publishMarks copies Raft's record of the highest term and log index that each peer has reported as durable
-// (raft.PeerMark). The transport reads the copy to detect a peer that has lost data. The caller must be running
+// (raft.HighWaterMark). The transport reads the copy to detect a peer that has lost data. The caller must be running
 // the core actor, which owns the Raft state.
 func (m *Member) publishMarks() {
-	marks, _, _ := m.replica.Core.Raft().PeerMarks()
+	marks, _, _ := m.replica.Core.Raft().HighWaterMarks()
 	m.monitor.marks.Store(&marks)
 }
 
-func (m *Member) peerMark(id raft.NodeID) raft.PeerMark {
+func (m *Member) peerMark(id raft.NodeID) raft.HighWaterMark {
 	return peering.MarkOf(*m.monitor.marks.Load(), id)
 }
 

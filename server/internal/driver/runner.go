@@ -82,7 +82,7 @@ func (d *driver) submit(r *replica.Request) {
 	}
 }
 
-// enqueue queues a client request for the core actor, which runs Raft, without waking that actor. Member.Begun
+// enqueue queues a client request for the core actor, which runs Raft, without waking that actor. Member.Flush
 // later runs or wakes the actor once for all requests that arrived together.
 func (d *driver) enqueue(r *replica.Request) {
 	if d.mailboxes[replica.ToCore].submit(r) {

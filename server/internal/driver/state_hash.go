@@ -92,7 +92,7 @@ func (m *Member) StateCompared(outcome replica.Comparison, at raft.EntryID) {
 	case replica.StatesOutvoted:
 		m.log.Error("state hash differs from the majority's; resynchronizing from peers", "entry", at.String())
 		m.driver.post(replica.OutvotedEvent{At: at})
-		m.driver.distrust(replica.ErrOutvoted)
+		m.driver.distrust(replica.ErrDiverged)
 		m.published.conditions.Store(condition.Outvoted, true)
 	}
 }

@@ -13,21 +13,21 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
-// OnAnswers registers f to be called each time an actor has processed a batch of events. The RPC server uses f to
-// send the responses to all requests from SubmitFrom, LookFrom and Renew that the batch completed. f must not block.
-func (m *Member) OnAnswers(f func()) { m.driver.onResponses.Store(&f) }
+// OnResponses registers f to be called each time an actor has processed a batch of events. The RPC server uses f to
+// send the responses to all requests from ProposeAsync, ViewAsync and Renew that the batch completed. f must not block.
+func (m *Member) OnResponses(f func()) { m.driver.onResponses.Store(&f) }
 
-// notifyResponses calls the function registered with OnAnswers, if any.
+// notifyResponses calls the function registered with OnResponses, if any.
 func (d *driver) notifyResponses() {
 	if f := d.onResponses.Load(); f != nil {
 		(*f)()
 	}
 }
 
-// Begun starts processing the requests that SubmitFrom and LookFrom have queued. Those methods don't wake the actors
-// themselves, so that requests that arrive together are processed as one batch. The RPC server calls Begun after
+// Flush starts processing the requests that ProposeAsync and ViewAsync have queued. Those methods don't wake the actors
+// themselves, so that requests that arrive together are processed as one batch. The RPC server calls Flush after
 // it has submitted such a batch.
-func (m *Member) Begun() { m.driver.runOrWake(actorSet(m.driver.pendingActors.Swap(0))) }
+func (m *Member) Flush() { m.driver.runOrWake(actorSet(m.driver.pendingActors.Swap(0))) }
 
 // startOf returns the start of a request that has just arrived. A trace saves a reading of the clock.
 func startOf(trace *activity.Trace) stopwatch.Watch {
@@ -37,7 +37,7 @@ func startOf(trace *activity.Trace) stopwatch.Watch {
 	return trace.Began
 }
 
-// directWrite is a write request from SubmitFrom. It completes through a callback, so that no goroutine has to wait
+// directWrite is a write request from ProposeAsync. It completes through a callback, so that no goroutine has to wait
 // for it.
 type directWrite struct {
 	request replica.Request
@@ -49,10 +49,10 @@ type directWrite struct {
 	ready   func(*state.Result, error)
 }
 
-// SubmitFrom implements api.Direct. It queues a write, whose result is later passed to the ready callback. The write may
-// stay queued until the next call of Begun. If SubmitFrom returns false, nothing was queued, and the caller must use
+// ProposeAsync implements api.Direct. It queues a write, whose result is later passed to the ready callback. The write may
+// stay queued until the next call of Flush. If ProposeAsync returns false, nothing was queued, and the caller must use
 // Propose instead.
-func (m *Member) SubmitFrom(ctx context.Context, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
+func (m *Member) ProposeAsync(ctx context.Context, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
 	encoded, err := state.EncodeBody(body)
 	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.unavailable() {
 		return false
@@ -72,7 +72,7 @@ func (m *Member) SubmitFrom(ctx context.Context, caller auth.Caller, body state.
 func (w *directWrite) Err() error { return w.trace.Call.Left() }
 
 // done is called with the reply to the write. It records the metrics and passes the result to the ready callback
-// of SubmitFrom. It must not block, because it runs inside the actor that replies.
+// of ProposeAsync. It must not block, because it runs inside the actor that replies.
 func (w *directWrite) done(r replica.Reply) {
 	m, took := w.member, w.began.Elapsed()
 	m.traceRequest(w.trace, replica.Write, &w.timing, w.began, took)
@@ -85,7 +85,7 @@ func (w *directWrite) done(r replica.Reply) {
 	w.ready(r.Result, r.Err)
 }
 
-// directRead is a request from LookFrom for an immutable view of the state. It completes through a callback, so that
+// directRead is a request from ViewAsync for an immutable view of the state. It completes through a callback, so that
 // no goroutine has to wait for it.
 type directRead struct {
 	request      replica.Request
@@ -102,9 +102,9 @@ type directRead struct {
 // apply actor refer to it.
 var directReads = sync.Pool{New: func() any { return new(directRead) }}
 
-// LookFrom implements api.Direct. It queues a request for a view of the state, which is later passed to the ready
-// callback. If LookFrom returns false, nothing was queued, and the caller must use View instead.
-func (m *Member) LookFrom(ctx context.Context, linearizable bool, ready func(*state.View, error)) bool {
+// ViewAsync implements api.Direct. It queues a request for a view of the state, which is later passed to the ready
+// callback. If ViewAsync returns false, nothing was queued, and the caller must use View instead.
+func (m *Member) ViewAsync(ctx context.Context, linearizable bool, ready func(*state.View, error)) bool {
 	if m.unavailable() {
 		return false
 	}
@@ -162,7 +162,7 @@ func (m *Member) Renew(lease int64, ready func(ttl int64, err error)) bool {
 	return true
 }
 
-// unavailable reports whether this member is shutting down or has lost its data directory. SubmitFrom, LookFrom and Renew
+// unavailable reports whether this member is shutting down or has lost its data directory. ProposeAsync, ViewAsync and Renew
 // then decline requests, because their callbacks might never be called.
 func (m *Member) unavailable() bool {
 	return m.published.conditions.Load().Diverts(condition.AllRequests)

@@ -19,7 +19,7 @@ func TestSlowReadsCountsOnlyLinearizableReads(t *testing.T) {
 		box := newMailbox()
 		m := &Member{metrics: metrics.New(time.Second), driver: &driver{mailboxes: [3]*mailbox{box, box, box}}}
 		synctest.Test(t, func(*testing.T) {
-			m.LookFrom(t.Context(), linearizable, func(*state.View, error) {})
+			m.ViewAsync(t.Context(), linearizable, func(*state.View, error) {})
 			time.Sleep(2 * slowRead) // advances synctest's fake clock
 			events, requests, _ := box.take(true)
 			if linearizable {

@@ -54,10 +54,10 @@ type Front struct {
 type Member interface {
 	api.Backend
 	condition.Member
-	// Begun starts the requests that were submitted on the fast path since the previous call.
-	Begun()
-	// OnAnswers registers a function to be called after each batch of responses.
-	OnAnswers(func())
+	// Flush starts the requests that were submitted on the fast path since the previous call.
+	Flush()
+	// OnResponses registers a function to be called after each batch of responses.
+	OnResponses(func())
 	// MemoryExhausted reports whether the process is near its memory limit.
 	MemoryExhausted() bool
 }

@@ -91,7 +91,7 @@ func (m sickMember) View(ctx context.Context, linearizable bool) (*state.View, e
 	case linearizable && m.is("removed"):
 		return nil, api.ErrDataDirRemoved
 	case m.is("outvoted"):
-		return nil, replica.ErrOutvoted
+		return nil, replica.ErrDiverged
 	case linearizable && m.is("stranded"):
 		return nil, replica.ErrDiskStalled
 	case m.is("stuck"), linearizable && (m.is("behind") || m.is("leaderless")):

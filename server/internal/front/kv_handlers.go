@@ -20,8 +20,8 @@ import (
 // fast path bypasses the unary interceptor and records the metrics itself. With a request limit,
 // tracing or debug logging, and on a detour, requests take the ordinary path through the interceptor.
 func (f *Front) serveDirectly(s *rpc.Server, svc *api.Service) {
-	f.member.OnAnswers(s.FinishReady) // also needed for lease keep-alives
-	s.Begun = f.member.Begun
+	f.member.OnResponses(s.FinishReady) // also needed for lease keep-alives
+	s.Flush = f.member.Flush
 	if f.tracer != nil || f.member.Limits().RequestsMax > 0 {
 		return
 	}

@@ -45,15 +45,17 @@ type troubledMember struct {
 	logins, renewals []phase
 }
 
-func (m *troubledMember) Limits() api.Limits                                            { return api.Limits{ElectionMS: 1000} }
-func (m *troubledMember) Head() api.Head                                                { return api.Head{HasLeader: !m.leaderless} }
-func (m *troubledMember) Auth() *auth.View                                              { return m.state.Auth() }
-func (m *troubledMember) Stopped() <-chan struct{}                                      { return m.stopped }
-func (m *troubledMember) Draining() <-chan struct{}                                     { return nil }
-func (m *troubledMember) Stranded() <-chan struct{}                                     { return nil }
-func (m *troubledMember) LeaderLost() <-chan struct{}                                   { return nil }
-func (m *troubledMember) Renew(int64, func(int64, error)) bool                          { return false }
-func (m *troubledMember) LookFrom(context.Context, bool, func(*state.View, error)) bool { return false }
+func (m *troubledMember) Limits() api.Limits                   { return api.Limits{ElectionMS: 1000} }
+func (m *troubledMember) Head() api.Head                       { return api.Head{HasLeader: !m.leaderless} }
+func (m *troubledMember) Auth() *auth.View                     { return m.state.Auth() }
+func (m *troubledMember) Stopped() <-chan struct{}             { return m.stopped }
+func (m *troubledMember) Draining() <-chan struct{}            { return nil }
+func (m *troubledMember) Stranded() <-chan struct{}            { return nil }
+func (m *troubledMember) LeaderLost() <-chan struct{}          { return nil }
+func (m *troubledMember) Renew(int64, func(int64, error)) bool { return false }
+func (m *troubledMember) ViewAsync(context.Context, bool, func(*state.View, error)) bool {
+	return false
+}
 
 func (m *troubledMember) View(ctx context.Context, _ bool) (*state.View, error) {
 	return m.state.View(), m.pass(ctx, &m.logins)

@@ -50,7 +50,7 @@ type trustedReader struct {
 func (r trustedReader) Read(p []byte) (int, error) {
 	select {
 	case <-r.outvoted:
-		return 0, replica.ErrOutvoted
+		return 0, replica.ErrDiverged
 	default:
 		return r.file.Read(p)
 	}

@@ -43,7 +43,7 @@ type conn struct {
 	frames *http2.Framer
 	short  shortHeader
 	whole  *call // a direct call to begin after conn.mu is released
-	begun  bool  // a direct call has begun since the last call of server.Begun
+	begun  bool  // a direct call has begun since the last call of server.Flush
 
 	mu sync.Mutex // guards the following fields, and the streams
 	sender

@@ -15,7 +15,7 @@ import (
 //	reader:  message  ─▶ Begin  ─▶ the goroutine that does the work
 //	writer:  response ◀─ Finish ◀─ DirectCall.Ready, when the work is done
 //
-// The reader begins all calls that arrived in one read, and then calls Server.Begun. The writer finishes all calls that
+// The reader begins all calls that arrived in one read, and then calls Server.Flush. The writer finishes all calls that
 // are ready, and sends their responses in one write.
 
 // DirectCall is a unary call that was begun on the connection's reader. Its owner ends it with exactly one call of
@@ -136,12 +136,12 @@ func (c *conn) beginWhole() {
 	}
 }
 
-// allBegun calls Server.Begun if the reader has begun a direct call since the last time. The reader calls it before
+// allBegun calls Server.Flush if the reader has begun a direct call since the last time. The reader calls it before
 // blocking and before exiting.
 func (c *conn) allBegun() {
 	if c.begun {
 		c.begun = false
-		if f := c.server.Begun; f != nil {
+		if f := c.server.Flush; f != nil {
 			f()
 		}
 	}

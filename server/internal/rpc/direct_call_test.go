@@ -115,7 +115,7 @@ func startDirect(t *testing.T) (*testServer, *worker) {
 func startWorker(t *testing.T, s *testServer) *worker {
 	w := &worker{server: s.Server}
 	s.Direct(testpb.TestService_UnaryCall_FullMethodName, w.begin)
-	s.Begun = w.begun
+	s.Flush = w.begun
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { w.run(ctx) })
@@ -150,7 +150,7 @@ func TestDirectCalls(t *testing.T) {
 	clients.Wait()
 }
 
-// The server calls Begun once for calls that arrive together.
+// The server calls Flush once for calls that arrive together.
 func TestDirectCallsBegin(t *testing.T) {
 	s, w := startDirect(t)
 	w.hold.Store(true)
@@ -159,14 +159,14 @@ func TestDirectCallsBegin(t *testing.T) {
 	for id := uint32(1); id < 2*calls; id += 2 {
 		r.call(id, 5)
 	}
-	poll.Until(t, "a call of Begun", func() bool { return w.batches.Load() > 0 })
+	poll.Until(t, "a call of Flush", func() bool { return w.batches.Load() > 0 })
 	poll.Until(t, "all calls to begin", func() bool { return w.count.Load() == calls })
 	if n := w.batches.Load(); n > calls {
 		t.Errorf("told %d times of %d calls", n, calls)
 	}
 }
 
-// Begun is called even if a protocol error directly follows a call. Otherwise the worker would not be woken, and other
+// Flush is called even if a protocol error directly follows a call. Otherwise the worker would not be woken, and other
 // clients' calls would wait.
 func TestDirectCallBeforeBrokenRule(t *testing.T) {
 	s, w := startDirect(t)

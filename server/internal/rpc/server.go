@@ -24,8 +24,8 @@ type Options struct {
 	// Unary and Stream are the interceptors of all handlers. They may be nil.
 	Unary  grpc.UnaryServerInterceptor
 	Stream grpc.StreamServerInterceptor
-	// Begun, if not nil, is called after a batch of direct calls has begun. It must not block.
-	Begun func()
+	// Flush, if not nil, is called after a batch of direct calls has begun. It must not block.
+	Flush func()
 	// Stats, if not nil, receives events about connections and calls.
 	Stats stats.Handler
 	Log   *slog.Logger

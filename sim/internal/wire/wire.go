@@ -62,7 +62,7 @@ type Endpoint struct {
 	keys   *peering.Keyring // may be nil
 	timing Timing
 	opened time.Duration
-	mark   func(raft.NodeID) raft.PeerMark
+	mark   func(raft.NodeID) raft.HighWaterMark
 	self   raft.NodeID
 	book   []bookRow
 	links  []*link
@@ -90,8 +90,8 @@ type link struct {
 
 // New returns the endpoint of a process that has just opened its replica.
 func New(p Process, node *raft.Node, config peering.Config, timing Timing) *Endpoint {
-	config.Mark = func(id raft.NodeID) raft.PeerMark {
-		marks, _, _ := node.PeerMarks()
+	config.Mark = func(id raft.NodeID) raft.HighWaterMark {
+		marks, _, _ := node.HighWaterMarks()
 		return peering.MarkOf(marks, id)
 	}
 	return &Endpoint{Process: p, Table: peering.New(config), keys: config.Keys, timing: timing, opened: p.Now(), mark: config.Mark}

@@ -26,8 +26,8 @@ func leaderDisk() {
 // lostDisk restarts member 2 with a disk that lacks the term in which it has acknowledged an entry.
 func lostDisk() {
 	m := setup{members: voters(5)}.leader()
-	m.receive(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: 1, Life: raft.Life{Boot: 1, Nonce: 1}})
-	m.receive(raft.Message{Type: raft.Announce, From: 2, Life: raft.Life{Boot: 2, Nonce: 2}})
+	m.receive(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: 1, Epoch: raft.Epoch{Boot: 1, Nonce: 1}})
+	m.receive(raft.Message{Type: raft.Announce, From: 2, Epoch: raft.Epoch{Boot: 2, Nonce: 2}})
 	m.acknowledgement(3, 1)
 	forbid(m.Commit() > 0, "a leader counted a member that is known to have lost its disk, so a committed entry is on only two of five members")
 }
