@@ -39,7 +39,7 @@ var groups = []group{
 	)},
 
 	// Operators' commands.
-	{"concurrent-commands", under("./ctl/internal", "access admin archive backup console coordination diagnose keys/keycmd keys/changeset serve")},
+	{"concurrent-commands", under("./ctl/internal", "access admin/... archive backup console coordination diagnose keys/keycmd keys/changeset serve")},
 	{"commands", under(".", "cmd/... ctl/...")},
 
 	// These tests build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.

@@ -5,9 +5,13 @@
 // judge.go derives a state and the next step for each.
 package admin
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/admin/cert"
+)
 
 // ClusterCommands returns the commands that inspect or change a cluster.
 func ClusterCommands() []*cobra.Command {
-	return []*cobra.Command{newStatus(), newHealth(), newMember(), newMoveLeader(), newAlarm(), newDoctor(), newSupport(), newCert()}
+	return []*cobra.Command{newStatus(), newHealth(), newMember(), newMoveLeader(), newAlarm(), newDoctor(), newSupport(), cert.NewCommand()}
 }

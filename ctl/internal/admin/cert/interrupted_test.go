@@ -1,4 +1,4 @@
-package admin
+package cert
 
 import (
 	"crypto/tls"
@@ -12,7 +12,7 @@ import (
 )
 
 func runCert(args ...string) error {
-	cmd := newCert()
+	cmd := NewCommand()
 	cmd.SetOut(io.Discard)
 	cmd.SetErr(io.Discard)
 	cmd.SetArgs(args)

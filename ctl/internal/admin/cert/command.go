@@ -1,4 +1,5 @@
-package admin
+// Package cert implements "holdfast cert", which creates, renews and revokes the TLS certificates of a cluster.
+package cert
 
 import (
 	"errors"
@@ -83,7 +84,8 @@ type certFlags struct {
 	given    func(flag string) bool
 }
 
-func newCert() *cobra.Command {
+// NewCommand returns the command cert.
+func NewCommand() *cobra.Command {
 	f := &certFlags{hosts: hostList{names: []string{"localhost", "127.0.0.1", "::1"}}}
 	cmd := &cobra.Command{
 		Use:     "cert DIR",
