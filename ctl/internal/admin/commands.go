@@ -1,17 +1,34 @@
-// Package admin implements the commands for a running cluster: status, health, member, move-leader, alarm, doctor,
-// support and cert.
+// Package admin assembles the commands for a running cluster. Each job has its own package:
 //
-// status, doctor and "member replace" share one pipeline: survey.go queries every member, and
-// judge.go derives a state and the next step for each.
+//   - status surveys the members, and derives a state and the next step for each.
+//   - doctor examines a machine and a member's settings, and adds the findings of the survey.
+//   - members changes the membership, the leader and the alarms.
+//   - support packs the doctor's findings and the logs into a support bundle.
+//   - cert creates, renews and revokes certificates.
+//
+// The tests of this package are those that run the commands of several jobs.
 package admin
 
 import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/admin/cert"
+	"github.com/holdfast-db/holdfast/ctl/internal/admin/doctor"
+	"github.com/holdfast-db/holdfast/ctl/internal/admin/members"
+	"github.com/holdfast-db/holdfast/ctl/internal/admin/status"
+	"github.com/holdfast-db/holdfast/ctl/internal/admin/support"
 )
 
 // ClusterCommands returns the commands that inspect or change a cluster.
 func ClusterCommands() []*cobra.Command {
-	return []*cobra.Command{newStatus(), newHealth(), newMember(), newMoveLeader(), newAlarm(), newDoctor(), newSupport(), cert.NewCommand()}
+	return []*cobra.Command{
+		status.NewCommand(),
+		status.NewHealthCommand(),
+		members.NewCommand(),
+		members.NewMoveLeaderCommand(),
+		members.NewAlarmCommand(),
+		doctor.NewCommand(),
+		support.NewCommand(),
+		cert.NewCommand(),
+	}
 }

@@ -9,7 +9,6 @@ import (
 var (
 	program   = clitest.Program{keycmd.Commands, ClusterCommands, backup.Commands}
 	holdfast  = program.Run
-	succeeds  = program.Succeeds
 	expectRun = program.Expect
 	pipe      = clitest.Pipe
 )

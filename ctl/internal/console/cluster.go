@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/admin"
+	"github.com/holdfast-db/holdfast/ctl/internal/admin/status"
 	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -31,8 +31,8 @@ type cluster struct {
 	accessRead time.Time
 
 	surveying sync.Mutex
-	monitor   *admin.Monitor
-	overview  admin.Overview
+	monitor   *status.Monitor
+	overview  status.Overview
 	surveyed  time.Time
 }
 
@@ -57,7 +57,7 @@ func newCluster(lifetime context.Context, cmd *cobra.Command, flags *conn.Client
 	config.DialOptions = append(config.DialOptions, grpc.WithUserAgent(userAgent))
 	config.MaxCallSendMsgSize = requestBytesMax // only the server's limit applies
 	return &cluster{lifetime: lifetime, flags: flags, config: config, user: userOf(config), outages: conn.NewOutageLog(log),
-		turn: make(chan struct{}, 1), monitor: admin.NewMonitor(cmd, flags, config)}
+		turn: make(chan struct{}, 1), monitor: status.NewMonitor(cmd, flags, config)}
 }
 
 // open returns the connection and the user's permissions.
@@ -118,7 +118,7 @@ func (c *cluster) run(ctx context.Context, do call, q *request) (any, error) {
 }
 
 // survey returns the diagnosis of "holdfast status", which may be up to maxAge old.
-func (c *cluster) survey(maxAge time.Duration) admin.Overview {
+func (c *cluster) survey(maxAge time.Duration) status.Overview {
 	c.surveying.Lock()
 	defer c.surveying.Unlock()
 	if time.Since(c.surveyed) > maxAge {

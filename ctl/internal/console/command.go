@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-db/holdfast/ctl/internal/admin"
+	"github.com/holdfast-db/holdfast/ctl/internal/admin/status"
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
@@ -78,7 +78,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	}
 	if err != nil {
 		// Without a quorum a login fails, and the cluster view is needed most.
-		responds := func(m admin.MemberOverview) bool { return m.Responds }
+		responds := func(m status.MemberOverview) bool { return m.Responds }
 		if errors.As(err, new(*conn.LoginError)) || !slices.ContainsFunc(s.cluster.survey(overviewMaxAge).Members, responds) {
 			return err
 		}

@@ -107,3 +107,25 @@ func Pipe(t *testing.T, file string) {
 	os.Stdin = f
 	t.Cleanup(func() { os.Stdin = before; f.Close() })
 }
+
+// CombinedOutput runs a command as a shell does with 2>&1.
+func (p Program) CombinedOutput(t *testing.T, args ...string) string {
+	t.Helper()
+	file, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	root := p.Root()
+	root.SetOut(file)
+	root.SetErr(file)
+	root.SetArgs(args)
+	if err := root.Execute(); err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(file.Name())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
