@@ -15,9 +15,6 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
-// enclosingKeysMax limits the search for the candidates of an enclosing name, which can be any folder of the store.
-const enclosingKeysMax = 256
-
 // isLockValue reports whether a key of a queue contends for a lock. Clients other than lock store no value.
 func isLockValue(value []byte) bool { return len(value) == 0 || changeset.LockOwnerOf(value) != nil }
 
@@ -103,8 +100,8 @@ func rewrite(kv *mvccpb.KeyValue) request[*clientv3.TxnResponse] {
 	}
 }
 
-// readElection returns the queue of an election at a revision. It fails if a nested or an enclosing name has candidates,
-// because the queue of the name a also has the candidates of a/b.
+// readElection returns the queue of an election at a revision. It fails if a nested name has candidates, because the
+// queue of the name a also has the candidates of a/b. The queue of a/b has no key of a, so an enclosing name needs no check.
 func (c *cluster) readElection(ctx context.Context, name string, revision int64) ([]*mvccpb.KeyValue, error) {
 	queue, err := send(ctx, c, getQueue(name, revision))
 	if err != nil {
@@ -113,21 +110,6 @@ func (c *cluster) readElection(ctx context.Context, name string, revision int64)
 	for _, kv := range queue.Kvs {
 		if other, candidate := nameOf(kv); candidate && other != name {
 			return nil, sharedQueueError(name, other)
-		}
-	}
-	for end := strings.LastIndexByte(name, '/'); end > 0; end = strings.LastIndexByte(name[:end], '/') {
-		outer := name[:end]
-		hexadecimal := clientv3.WithRange(outer + "/g")
-		resp, err := send(ctx, c, get(outer+"/0", hexadecimal, clientv3.WithRev(revision), clientv3.WithLimit(enclosingKeysMax)))
-		if errors.Is(err, rpctypes.ErrPermissionDenied) { // a user may have access to only its own election
-			break
-		} else if err != nil {
-			return nil, err
-		}
-		for _, kv := range resp.Kvs {
-			if other, candidate := nameOf(kv); candidate && other == outer {
-				return nil, sharedQueueError(name, other)
-			}
 		}
 	}
 	return queue.Kvs, nil

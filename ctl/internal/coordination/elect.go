@@ -20,8 +20,8 @@ const electHelp = `Campaign in the election NAME with VALUE, such as this machin
 COMMAND, and resign after COMMAND has exited. Without COMMAND, print the key and VALUE, and
 lead until Ctrl-C. COMMAND's variables and signals, and the exit codes, are those of
 "holdfast lock". The election is the same as that of "etcdctl elect", the Election
-service and Go's concurrency package. The names a and a/b would share a queue, so elect exits
-with code 65 if a name above or below NAME has candidates.
+service and Go's concurrency package. The queue of the name a includes the candidates of a/b,
+so elect exits with code 65 if a name below NAME has candidates.
 
 --kill-after applies only after a signal has asked elect to stop. If COMMAND exits by itself,
 its remaining processes get SIGTERM after a second, so that they don't delay the next leader.

@@ -256,10 +256,20 @@ func TestLeaderCompletesTheRewriting(t *testing.T) {
 	}
 }
 
-func TestNestedElectionsAreRefused(t *testing.T) {
+func TestElectionBesideRegistrations(t *testing.T) {
+	f := start(t, 1)
+	lease := must(f.Client().Grant(t.Context(), 3600)).ID
+	must(f.Client().Put(t.Context(), fmt.Sprintf("/svc/web/%x", lease), "10.0.0.1:80", clientv3.WithLease(lease)))
+	f.run("elect /svc/web/leader me", "").prints("\nme\n")
+	observer := f.run("elect /svc/web/leader --leader", "")
+	observer.prints("\nme\n")
+	observer.exits(0)
+}
+
+func TestElectionAboveAnotherIsRefused(t *testing.T) {
 	f := start(t, 1)
 	f.run("elect db/eu v", "").prints("\nv\n")
-	for _, args := range []string{"db v", "db --leader", "db --listen", "db/eu/west/1 v", "db/eu/west --leader"} {
+	for _, args := range []string{"db v", "db --leader", "db --listen"} {
 		p := f.run("elect "+args, "")
 		p.prints("the name db/eu is in use")
 		p.exits(cli.ExitData)
