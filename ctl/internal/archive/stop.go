@@ -86,7 +86,8 @@ func askPosition(ctx context.Context, source feed.Source) (feed.Position, error)
 	return response.End, err
 }
 
-// reportStop says where the archive ends. It returns an error if the archive is known to lack acknowledged writes.
+// reportStop says where the archive ends. It returns an error unless a member has confirmed that the archive has
+// every acknowledged write.
 func (f *Follower) reportStop() error {
 	const action = "keep the members' data, and start the follower again"
 	r := f.recorder
@@ -104,8 +105,7 @@ func (f *Follower) reportStop() error {
 	case r.stored.Index == 0:
 		return errors.New("no member has sent a base, so the archive lacks the current data: check --endpoints")
 	default:
-		r.report(Problem, "no member confirmed the end of the archive, so any changes after revision %d (%v) are missing; "+
-			"to fetch such changes, start the follower again", f.Revision(), r.confirmed)
+		return fmt.Errorf("no member confirmed the end of the archive, so any changes after revision %d (%v) are missing: %s", f.Revision(), r.confirmed, action)
 	}
 	return nil
 }

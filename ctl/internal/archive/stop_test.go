@@ -75,9 +75,9 @@ func TestStopFetchesTheBacklog(t *testing.T) {
 		"faster writers":  {delay: time.Second / 2, busy: true, revision: 13}, // the position at the second request
 		"streams break":   {failEach: 4, revision: 11},
 		"too slow":        {delay: 3 * time.Second, revision: 2, failure: "entries 3 to 11, with changes after revision 1 up to revision 11"},
-		"member is down":  {failEach: 1, revision: 1, message: unconfirmed},
-		"member hangs":    {delay: time.Hour, revision: 1, message: unconfirmed},
-		"another history": {also: func(g *rig) { g.cluster = newCluster(2) }, revision: 1, message: unconfirmed},
+		"member is down":  {failEach: 1, revision: 1, failure: unconfirmed},
+		"member hangs":    {delay: time.Hour, revision: 1, failure: unconfirmed},
+		"another history": {also: func(g *rig) { g.cluster = newCluster(2) }, revision: 1, failure: unconfirmed},
 		"gap":             {also: discard, revision: 11, message: "gap:"},
 		"gap, too slow":   {also: discard, delay: 3 * time.Second, revision: 1, failure: "the entries after 1"},
 	} {

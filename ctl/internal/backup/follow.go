@@ -31,8 +31,8 @@ revision or time, and "holdfast archive" inspects the archive. List all members 
 The user needs the root role, and reading the archive equals root access to the cluster.
 The follower retries while no member is reachable. It exits with 74 if it can't write to DIR,
 and with 1 if every member refuses its user or doesn't support continuous backup.
-After a stop signal, it fetches the writes up to the signal, for at most 8 seconds. If it
-can't, it names the missing changes, and exits with 1 if it knows that such changes exist.`
+After a stop signal, it fetches the writes up to the signal, for at most 8 seconds. Unless a
+member confirms that the archive has them all, it says which may be missing, and exits with 1.`
 
 // followFlags are the flags of "backup --follow".
 type followFlags struct {
