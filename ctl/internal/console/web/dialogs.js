@@ -159,7 +159,7 @@ export function confirmRollback(key, prefix, revision, written = revision) {
     option.hidden &&= !plan.leased;
     return {
       body: [
-        plan.count ? h("p", {}, "The rollback ", ...countsView(plan, true), `. A rollback to revision ${plan.revision} undoes it.`) : h("p", {}, "There is nothing to roll back."),
+        plan.count ? h("p", {}, "The rollback ", ...countsView(plan, true), `. The state before is revision ${plan.revision}.`) : h("p", {}, "There is nothing to roll back."),
         ...previewView(plan, "rollback"),
       ],
       action: actionOf(plan, "Roll back"),

@@ -28,7 +28,8 @@ The command names the keys and asks first if it would delete over half of the ke
 prefix, if the prefix is only "/", if the prefix ends inside a name, as /prod does in
 /production/x, or if an imported name or value includes the text of a deleted key.
 Without a terminal it refuses such a change, unless you pass --yes or --max-deletes.
-After deleting keys, it names them and prints the command that undoes the change.
+After deleting keys, it names them. It also prints the command that undoes the change, if a
+command line can list the changed keys.
 
 Keys with a lease are left alone unless you pass --leased. Then an existing key keeps its
 current lease, and a created key gets none. A key that has gained a lease would still expire,
@@ -77,7 +78,7 @@ func (f *changeFlags) run(cmd *cobra.Command, t target, plan func(context.Contex
 		warnOfLeases(cmd.ErrOrStderr(), p.Expiring, t.Source)
 		if r.err = f.guard(cmd, t, p, hazards); r.err == nil && !f.dryRun {
 			r.Result, r.err = f.apply(ctx, s, p, status)
-			r.undo = f.undoCommand(cmd, t.Keys, r)
+			r.undo = f.undoCommand(cmd, r)
 		}
 		if n := len(r.Overwritten); n > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: another client has already changed %s that this command wrote: %s\n", count(n, "key"), nameKeys(r.Overwritten))

@@ -125,14 +125,17 @@ func TestUndoCommandKeepsLaterWrites(t *testing.T) {
 	f.want("/app/", map[string]string{"changed": "old", "deleted": "old", "kept": "later", "created": "later"})
 }
 
-func TestUndoCommandNamesThePrefixOfUnlistableKeys(t *testing.T) {
+func TestUnlistableKeysHaveNoUndoCommand(t *testing.T) {
 	f := start(t)
 	f.write("empty", emptyExport)
 	for _, name := range []string{"nul\x00", strings.Repeat("x", undoNamesBytesMax)} {
 		f.check(f.Put(t.Context(), "/app/"+name, "v"))
-		f.undo(holdfast.Expect(t, "kv import empty --prefix /app/ --prune --yes", 0, "To undo: holdfast kv rollback /app/ --prefix --to "))
-		f.want("/app/", map[string]string{name: "v"})
-		f.check(f.Delete(t.Context(), "/app/"+name))
+		out := holdfast.Expect(t, "kv import empty --prefix /app/ --prune --yes", 0, "The state before is revision", "No command line can list")
+		if strings.Contains(out, "To undo") {
+			t.Errorf("the undo would revert later writes to other keys:\n%s", out)
+		}
+		f.check(f.Put(t.Context(), "/app/"+name, "v"))
+		holdfast.Expect(t, "kv rollback /app/ --prefix --to 1 --yes -o json", 0, `"applied":1`, `"undo":""`)
 	}
 }
 

@@ -137,10 +137,11 @@ func (r report) summary(changes tally) string {
 		lines = append(lines, fmt.Sprintf("Left alone: %s with a lease (%s). Pass --leased to include such keys.", count(n, "key"), changeset.NameKeys(r.plan.Leased)))
 	}
 	if keys := importexport.Deletions(r.sent()); len(keys) > 0 {
-		lines = append(lines, "Deleted: "+nameKeys(keys))
-	}
-	if r.undo != "" {
-		lines = append(lines, "To undo: "+r.undo)
+		undo := "To undo: " + r.undo
+		if r.undo == "" {
+			undo = "No command line can list the changed keys for an undo. A rollback of their prefix also reverts later writes, so preview it with --dry-run."
+		}
+		lines = append(lines, "Deleted: "+nameKeys(keys), undo)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -18,51 +18,42 @@ const undoBytesMax = 1 << 20
 // undoNamesBytesMax bounds the keys that one command line lists.
 const undoNamesBytesMax = 16 << 10
 
-// undoSelection returns only the changed keys, so that the undo keeps later writes to other keys. If a command line
-// can't list the changed keys, undoSelection returns all that the command has selected.
-func undoSelection(selected changeset.Selection, changes []changeset.Change) (changed changeset.Selection) {
+// undoKeys returns the changed keys, or nil if a command line can't list them. A prefix is no substitute, because its
+// rollback would also revert later writes to other keys.
+func undoKeys(changes []changeset.Change) (keys changeset.Selection) {
 	var bytes int
 	for _, c := range changes {
-		changed = append(changed, changeset.Scope{Key: c.Key})
 		bytes += len(c.Key)
+		if bytes > undoNamesBytesMax || strings.Contains(c.Key, "\x00") {
+			return nil
+		}
+		keys = append(keys, changeset.Scope{Key: c.Key})
 	}
-	if bytes > undoNamesBytesMax || slices.ContainsFunc(changed, hasNUL) {
-		return selected
-	}
-	return changed
+	return keys
 }
 
-// hasNUL reports whether no argument can name a scope.
-func hasNUL(s changeset.Scope) bool { return strings.Contains(s.Key, "\x00") }
-
 // undoCommand returns the command that reverts the reported changes. It returns "" if the changes delete nothing, or if
-// no argument can name a scope.
-func (f *changeFlags) undoCommand(cmd *cobra.Command, selected changeset.Selection, r report) string {
+// a command line can't list the changed keys.
+func (f *changeFlags) undoCommand(cmd *cobra.Command, r report) string {
 	changes := r.sent()
-	keys := undoSelection(selected, changes)
-	if len(importexport.Deletions(changes)) == 0 || slices.ContainsFunc(keys, hasNUL) {
+	keys := undoKeys(changes)
+	if len(importexport.Deletions(changes)) == 0 || keys == nil {
 		return ""
 	}
+	var args, flags []string
 	var bytes int
 	reverse := &changeset.Plan{UnchangedIn: r.plan.UnchangedIn}
 	for _, c := range changes {
+		args = append(args, c.Key)
 		reverse.Changes = append(reverse.Changes, changeset.Change{Key: c.Key, Old: c.New, New: c.Old})
 		bytes += 2 * len(c.Key)
 		if c.Old != nil {
 			bytes += len(c.Old.Value)
 		}
 	}
-	var args, flags []string
 	add := func(needed bool, words ...string) {
 		if needed {
 			flags = append(flags, words...)
-		}
-	}
-	for _, scope := range keys {
-		add(scope.Pattern != "", "--pattern", scope.Pattern)
-		if scope.Pattern == "" {
-			add(scope.Prefix && args == nil, "--prefix") // the arguments are all keys or all prefixes
-			args = append(args, scope.Key)
 		}
 	}
 	add(true, "--to", strconv.FormatInt(r.before(), 10))
