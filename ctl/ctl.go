@@ -96,7 +96,7 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 func Main(root *cobra.Command) {
 	serve.RedirectLibraryLogs()
 	if err := cmdline.Execute(root, os.Args[1:]); err != nil {
-		stderr := logpipe.New(os.Stderr, nil) // the process must exit even if the pipe is not read
+		stderr := logpipe.New(cli.Escaped(os.Stderr), nil) // the process must exit even if the pipe is not read
 		if !errors.Is(err, cli.ErrSilent) {
 			fmt.Fprintln(stderr, "holdfast:", err)
 		}

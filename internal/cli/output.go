@@ -21,11 +21,11 @@ func NewPrinter(w io.Writer, format string) (*Printer, error) {
 	return nil, ExitWith(ExitUsage, fmt.Errorf("--output, $HOLDFAST_WRITE_OUT or $ETCDCTL_WRITE_OUT must be text or json (got %q); for other formats, use etcdctl", format))
 }
 
-// Print writes v as JSON, or the text.
+// Print writes v as JSON, or the text. At a terminal, control codes are escaped.
 func (p *Printer) Print(v any, format string, args ...any) error {
 	if p.JSON {
-		return json.NewEncoder(p.W).Encode(v)
+		return json.NewEncoder(Escaped(p.W)).Encode(v)
 	}
-	_, err := fmt.Fprintf(p.W, format, args...)
+	_, err := fmt.Fprintf(Escaped(p.W), format, args...)
 	return err
 }

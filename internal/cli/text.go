@@ -5,13 +5,14 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 // Visible escapes the unprintable characters in text from a member, so that the text can't control the terminal.
 func Visible(text string) string {
-	if strings.IndexFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return text
 	}
 	text = strconv.Quote(text)

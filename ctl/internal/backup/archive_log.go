@@ -87,7 +87,7 @@ func (l *auditLog) run(a *archiveflag.Reader, out *cli.Printer, _ []string) erro
 		}
 		a.ClearProgress()
 		if out.JSON {
-			return writeChangeJSON(out.W, c)
+			return writeChangeJSON(cli.Escaped(out.W), c)
 		}
 		return out.Print(nil, "%s%s", l.heading(c, len(a.Histories) > 1), changeLine(c))
 	})

@@ -34,6 +34,7 @@ func CheckFormat(format string) error {
 
 // Print writes the result in a format that has passed CheckFormat.
 func (o Output) Print(w io.Writer, format string) error {
+	w = cli.Escaped(w)
 	text := o.Simple
 	switch format {
 	case "json":

@@ -34,7 +34,7 @@ func newGet() *cobra.Command {
 		Short: "Print the value of a key, or of all keys with a prefix",
 		Long: `Print the value of a key, or of all keys with a prefix. A newline is added after each value,
 unless you pass --raw. As in etcdctl, "get A B" prints the range of keys from A up to, but
-not including, B.` + binaryHelp,
+not including, B. At a terminal, control codes are escaped, unless you pass --raw.` + binaryHelp,
 		Example: `  holdfast get greeting
   holdfast get config/pool --raw > pool.conf
   holdfast get --prefix /services/ -o json
@@ -99,7 +99,7 @@ func (f *getFlags) run(cmd *cobra.Command, args []string) error {
 			}
 			return out.Print(map[string]int64{"count": resp.Count}, "%d\n", resp.Count)
 		case !f.raw && (fields || f.valueOnly):
-			return f.print(cmd.OutOrStdout(), resp)
+			return f.print(cli.Escaped(cmd.OutOrStdout()), resp)
 		case len(resp.Kvs) == 0 && !several && f.revision == 0:
 			return notFound(ctx, c, args[0], "run holdfast ls %[1]s, or holdfast get --prefix %[1]s")
 		}

@@ -97,7 +97,7 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 	limit, _ := capacity.ReadLimit() // after an error, the limit is the machine's memory
 	queue := newOutputQueue(queueBytesFor(limit.Bytes))
 	out.W = queue
-	return queue.relay(cmd.OutOrStdout(), func() error { return f.print(s, scope, out) })
+	return queue.relay(cli.Escaped(cmd.OutOrStdout()), func() error { return f.print(s, scope, out) })
 }
 
 // print prints the current keys if --initial is set, and then the changes.

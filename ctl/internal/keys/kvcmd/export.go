@@ -51,7 +51,7 @@ same name are refused.`,
 	cmd.Flags().BoolVar(&f.nested, "nested", false, "write a file for an application, with each slash as a level of nesting")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		o := importexport.Export{Prefix: args[0], Format: f.format, Revision: f.revision, Leased: f.leased, Nested: f.nested}
-		w := o.NewWriter(cmd.OutOrStdout())
+		w := o.NewWriter(cli.Escaped(cmd.OutOrStdout()))
 		switch {
 		case w == nil:
 			return usage("--output must be json, yaml, env, properties or toml (got %q)", f.format)
