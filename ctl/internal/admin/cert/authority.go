@@ -149,27 +149,42 @@ func (p *certPlan) checkAuthorityDates() error {
 	return nil
 }
 
-// beginList plans a list of revoked certificates, so that members can start with its flags before a key is stolen.
+// beginList plans DIR's list of revoked certificates, so that members can start with its flags before a key is stolen.
+// It also replaces an outdated copy of the CA's list, whose installation would admit revoked certificates again.
 func (p *certPlan) beginList() error {
-	if fileExists(p.path(revokedList)) {
+	path := p.path(revokedList)
+	if fileExists(path) && !p.copiesList() {
 		return nil
 	}
-	revoked, err := p.revokedBefore()
+	listed, err := readRevoked(path)
 	if err != nil {
 		return err
 	}
-	if err := p.addList(revoked); err != nil { // kubeadm's CAs, for example, sign no lists
+	revoked, err := readRevoked(path, p.caPath(revokedList))
+	if err != nil || fileExists(path) && len(revoked) == len(listed) {
+		return err
+	}
+	if err := p.addList(revoked, path); err != nil { // kubeadm's CAs, for example, sign no lists
 		p.printWarning("%s", err)
 	}
 	return nil
 }
 
-// addRevoked plans a list with the certificates of --revoke.
+// copiesList reports whether DIR's list is a copy of the list in the CA's directory.
+func (p *certPlan) copiesList() bool {
+	return p.ca != "" && !fileExists(p.path("ca.key")) && !pki.SamePath(p.path(revokedList), p.caPath(revokedList))
+}
+
+// addRevoked adds the certificates of --revoke to the CA's list. A CA has one list, because a member loads one file.
 func (p *certPlan) addRevoked() error {
 	if err := p.loadAuthority(); err != nil {
 		return err
 	}
-	revoked, err := p.revokedBefore()
+	paths := []string{p.caPath(revokedList)}
+	if p.copiesList() {
+		paths = append(paths, p.path(revokedList))
+	}
+	revoked, err := readRevoked(paths...)
 	if err != nil {
 		return err
 	}
@@ -183,33 +198,30 @@ func (p *certPlan) addRevoked() error {
 		}
 		revoked = append(revoked, certs[0])
 	}
-	if err := p.addList(revoked); err != nil {
+	if err := p.addList(distinct(revoked), paths...); err != nil {
 		return err
 	}
 	p.output.WriteString("next: copy the list to each member's --client-crl-file and --peer-crl-file; no restart is needed\n")
 	return nil
 }
 
-// addList plans DIR's list of revoked certificates, in which each serial number occurs once.
-func (p *certPlan) addList(revoked []*x509.Certificate) error {
-	path, seen := p.path(revokedList), map[string]bool{}
-	revoked = slices.DeleteFunc(revoked, func(c *x509.Certificate) (repeated bool) {
-		repeated, seen[c.SerialNumber.String()] = seen[c.SerialNumber.String()], true
-		return repeated
-	})
+// addList plans one list of revoked certificates, with the same content at all paths.
+func (p *certPlan) addList(revoked []*x509.Certificate, paths ...string) error {
 	list, err := p.authority.Revoke(revoked, p.now, caYears*oneYear)
 	if err != nil {
-		return fmt.Errorf("the CA cannot sign %s (%w): revocation needs a CA with the key usage cRLSign and a key identifier", path, err)
+		return fmt.Errorf("the CA cannot sign %s (%w): revocation needs a CA with the key usage cRLSign and a key identifier", paths[0], err)
 	}
-	p.files = append(p.files, pki.File{Path: path, Content: list, Mode: 0o644})
-	fmt.Fprintf(&p.output, "created %s: %d revoked\n", path, len(revoked))
+	for _, path := range paths {
+		p.files = append(p.files, pki.File{Path: path, Content: list, Mode: 0o644})
+		fmt.Fprintf(&p.output, "created %s: %d revoked\n", path, len(revoked))
+	}
 	return nil
 }
 
-// revokedBefore returns the certificates on the lists of DIR and of the CA's directory, with their
-// serial numbers only: the next list needs no more.
-func (p *certPlan) revokedBefore() (certs []*x509.Certificate, err error) {
-	for _, path := range []string{p.path(revokedList), p.caPath(revokedList)} {
+// readRevoked returns the distinct certificates on the lists that exist, with their serial numbers only: the next list
+// needs no more.
+func readRevoked(paths ...string) (certs []*x509.Certificate, err error) {
+	for _, path := range paths {
 		if !fileExists(path) {
 			continue
 		}
@@ -221,5 +233,14 @@ func (p *certPlan) revokedBefore() (certs []*x509.Certificate, err error) {
 			certs = append(certs, &x509.Certificate{SerialNumber: serial})
 		}
 	}
-	return certs, nil
+	return distinct(certs), nil
+}
+
+// distinct keeps the first certificate with each serial number.
+func distinct(certs []*x509.Certificate) []*x509.Certificate {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(certs, func(c *x509.Certificate) (repeated bool) {
+		repeated, seen[c.SerialNumber.String()] = seen[c.SerialNumber.String()], true
+		return repeated
+	})
 }

@@ -42,6 +42,7 @@ A member refuses peer connections from a host that is not listed in peer.crt. Li
 names and addresses of all members in --hosts, or create one set of files per member,
 signed by the same CA (--ca), whose ca.crt is copied into DIR unless DIR's ca.crt
 already trusts that CA. A ca.crt may be a bundle; ca.key selects the CA that signs.
+A CA has one revoked.crl, beside its key. With --ca, DIR's revoked.crl is a copy of that list.
 
 With --ca and --user but without --hosts, only a client certificate is created. That
 certificate is accepted on members' client URLs, but not on their peer URLs.`
@@ -101,7 +102,7 @@ func NewCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.valid, "valid-for", 0, "validity of the certificates, such as 2160h or 30s, instead of --years")
 	cmd.Flags().StringVar(&f.ca, "ca", "", "directory with the ca.crt and ca.key to use (default: DIR)")
 	cmd.Flags().BoolVar(&f.renew, "renew", false, "give the existing certificates, except the CA's, new dates and keys")
-	cmd.Flags().StringSliceVar(&f.revoke, "revoke", nil, "add this certificate to DIR/revoked.crl instead of creating certificates")
+	cmd.Flags().StringSliceVar(&f.revoke, "revoke", nil, "add this certificate to the CA's revoked.crl instead of creating certificates")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		if err := f.check(); err != nil {
 			return cli.ExitWith(cli.ExitUsage, err)

@@ -115,7 +115,7 @@ func (p *certPlan) addCertificates() error {
 	if p.renew {
 		p.warnOfOmissions(leaves, empty)
 	}
-	if leaves[0].Server && (empty || !p.renew) {
+	if leaves[0].Server && (empty || !p.renew) || fileExists(p.path(revokedList)) {
 		return p.beginList()
 	}
 	return nil

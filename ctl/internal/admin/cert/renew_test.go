@@ -363,6 +363,32 @@ func TestRevocationWithForeignCA(t *testing.T) {
 	expectRun(t, "cert n2 --ca tls --revoke n2/peer.crt", 0, "n2/revoked.crl: 2 revoked")
 }
 
+func TestCAHasOneRevocationList(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, args := range []string{"tls", "other", "n2 --ca tls --hosts n2", "a --ca tls --user a", "b --ca tls --user b", "c --ca tls --user c"} {
+		expectRun(t, "cert "+args, 0)
+	}
+	expectSerials := func(want int, dirs ...string) {
+		t.Helper()
+		for _, dir := range dirs {
+			list := certOK(x509.ParseRevocationList(certOK(os.ReadFile(dir + "/revoked.crl"))))
+			if got := len(list.RevokedCertificateEntries); got != want {
+				t.Errorf("%s/revoked.crl has %d certificates, want %d", dir, got, want)
+			}
+		}
+	}
+	expectRun(t, "cert a --ca tls --revoke a/client.crt", 0)
+	expectRun(t, "cert b --ca tls --revoke b/client.crt", 0)
+	expectSerials(2, "tls", "b")
+
+	expectRun(t, "cert other --ca tls --revoke c/client.crt", 0)
+	expectSerials(3, "tls")
+	expectSerials(0, "other") // that list is another CA's
+
+	expectRun(t, "cert n2 --ca tls --renew", 0)
+	expectSerials(3, "n2")
+}
+
 func TestRenewalRefusesAnOversizedKey(t *testing.T) {
 	t.Chdir(t.TempDir())
 	expectRun(t, "cert tls --hosts 127.0.0.1", 0)
