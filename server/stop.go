@@ -22,7 +22,7 @@ const (
 
 // await waits for a stop or a failure, and then closes everything.
 func (s *Server) await() {
-	s.dismissClientsIfOutvoted()
+	s.dismissClientsIfDiverged()
 	select {
 	case <-s.stopping:
 		s.leave()
@@ -34,14 +34,14 @@ func (s *Server) await() {
 	close(s.stopped)
 }
 
-// dismissClientsIfOutvoted waits for a stop, a failure, or the verdict that the member's state is wrong. After the
+// dismissClientsIfDiverged waits for a stop, a failure, or the verdict that the member's state is wrong. After the
 // verdict, it disconnects the clients as a stop does. A refusal alone wouldn't move them: clients don't repeat a write,
 // and keep using a connection that is open.
-func (s *Server) dismissClientsIfOutvoted() {
+func (s *Server) dismissClientsIfDiverged() {
 	select {
 	case <-s.stopping:
 	case <-s.member.Failed():
-	case <-s.member.Outvoted():
+	case <-s.member.Diverged():
 		s.front.Drain()
 		s.member.EndStreams()
 	}

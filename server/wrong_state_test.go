@@ -140,7 +140,7 @@ func TestMemberWithBadMemoryStaysOut(t *testing.T) {
 	c.await("three voters", func() bool { return c.voters(0) == 3 })
 }
 
-// An outvoted member can't exit before its disk has recorded the verdict. While that disk hangs, no client may get the
+// A diverged member can't exit before its disk has recorded the verdict. While that disk hangs, no client may get the
 // wrong state, and a client with all endpoints must continue at the other members.
 func TestOutvotedMemberDismissesItsClients(t *testing.T) {
 	t.Parallel()

@@ -143,7 +143,7 @@ func (dm *nodeDamage) segmentToLose(pick int64) (name string, keep int64) {
 	if err != nil {
 		return "", 0
 	}
-	floor := report.Super.Floor.At
+	durable := report.Super.Durable.At
 	type candidate struct {
 		name string
 		keep int64
@@ -155,7 +155,7 @@ func (dm *nodeDamage) segmentToLose(pick int64) (name string, keep int64) {
 		case r.Role != "segment":
 		case r.Name != newest:
 			list = append(list, candidate{r.Name, r.Bytes})
-		case segmentFile(floor.Seq) == path.Join(dataDir, r.Name) && floor.Block > 1:
+		case segmentFile(durable.Seq) == path.Join(dataDir, r.Name) && durable.Block > 1:
 			list = append(list, candidate{r.Name, r.Bytes})
 		}
 	}

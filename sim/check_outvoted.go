@@ -22,7 +22,7 @@ func (ck *nodeChecker) checkCondemned(orders []replica.SnapshotOrder) {
 	if ck.condemned && len(orders) > 0 {
 		n.w.unsafe(checkWithholds, uint8(n.id), "the outvoted member sends snapshot %v to n%v", orders[0].Last, orders[0].To)
 	}
-	isVerdict := func(ev replica.Event) bool { _, is := ev.(replica.OutvotedEvent); return is }
+	isVerdict := func(ev replica.Event) bool { _, is := ev.(replica.DivergedEvent); return is }
 	if ck.outvotedAt > 0 && slices.ContainsFunc(n.actors[replica.ToCore].events, isVerdict) {
 		ck.condemned = true
 		ck.checkRefuses()

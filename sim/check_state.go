@@ -93,11 +93,11 @@ func (ck *nodeChecker) checkHashKV(v *state.View) {
 	}
 }
 
-// checkNotOutvoted checks that a member with corrupt memory stops once its peers' state hashes reveal the corruption
+// checkNotDiverged checks that a member with corrupt memory stops once its peers' state hashes reveal the corruption
 // (property M1). It is called if the member keeps running after comparing hashes. It reports a violation if a quorum
 // of intact members has reported a different hash at the member's newest hashed entry. A peer whose state is an
 // unverified copy of a snapshot doesn't count.
-func (ck *nodeChecker) checkNotOutvoted(config *raft.Configuration, others []replica.MemberHashes) {
+func (ck *nodeChecker) checkNotDiverged(config *raft.Configuration, others []replica.MemberHashes) {
 	n := ck.n
 	own := n.rep.Apply.StateHashes()
 	if n.damage.memory != memorySpoilt || len(own) == 0 {

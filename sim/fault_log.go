@@ -54,7 +54,7 @@ func (p *Plan) faultSettings() []setting {
 }
 
 // damagedTail isolates the leader, and corrupts entries that it appends meanwhile. No peer has a copy of these
-// entries, so a repair needs proof that they were never committed (wal/mend_committed.go).
+// entries, so a repair needs proof that they were never committed (wal/repair_committed.go).
 func (f *faultPlanner) damagedTail() bool {
 	n := f.w.leader()
 	if n == nil || !f.mayDamage(n) {

@@ -14,9 +14,9 @@ func (r *replay) applyIntact(im *segmentImage, sb scannedBatch) error {
 		return err
 	}
 	r.intactBatches++
-	if floor := r.super.floor; sb.h.end() == floor.At && r.state.last != floor.Last {
+	if durable := r.super.durable; sb.h.end() == durable.At && r.state.last != durable.Last {
 		return r.corruptError(fmt.Sprintf("%s at byte %d: the last entry is %v, but the superblock records %v",
-			im.name, floor.At.Offset(), r.state.last, floor.Last))
+			im.name, durable.At.Offset(), r.state.last, durable.Last))
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func TestResetWithMalformedConfigurationIsCorrupt(t *testing.T) {
 	rows := l.enc.rowsOf(b)
 	rows[0].Data = []byte("no configuration")
 	rows[0].CRC = 0
-	must(t, l.writeBatch(&header{kind: b.kind, synced: l.floor.At}, b, rows))
+	must(t, l.writeBatch(&header{kind: b.kind, synced: l.durable.At}, b, rows))
 	fs.Kill()
 	if _, _, err := Open(testOptions(fs)); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("got %v, want ErrCorrupt", err)

@@ -71,7 +71,7 @@ func (r *replay) corruptError(reason string) error {
 		reason = r.foreignReason() // the cause of any other problem, and nothing that peers can repair
 	}
 	// Add the advice to check the disk only to a non-empty reason. An empty reason must stay empty,
-	// because it signals that peers can repair the log (see CorruptError.Mendable).
+	// because it signals that peers can repair the log (see CorruptError.Repairable).
 	if reason != "" && (r.ioErrors || len(r.maybeNewest) > 0) {
 		reason += "; " + checkDisk
 	}

@@ -104,11 +104,11 @@
 // # Repair from peers
 //
 // A log that has lost only entries can be repaired with copies from other members
-// (mend.go). The surviving index and term of each entry, or of the next entry,
+// (repair.go). The surviving index and term of each entry, or of the next entry,
 // identify the correct copies. They are appended as repair batches, which recovery
 // substitutes for the corrupt entries. [Log.Intact] and [Salvage.Intact] serve such
 // copies, even from a log that is damaged elsewhere. A corrupt entry without a copy
-// is replaced only by a peer's committed entries or snapshot (mend_committed.go).
+// is replaced only by a peer's committed entries or snapshot (repair_committed.go).
 //
 // # Disk failures
 //
@@ -160,7 +160,7 @@
 //
 // # Limitations
 //
-// The owner must leave room for its snapshots (space.go). Between the start of a
+// The owner must leave space for its snapshots (space.go). Between the start of a
 // segment and the next superblock write, deletion of that segment, or of everything
 // after its header, goes undetected.
 //

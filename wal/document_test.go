@@ -112,7 +112,7 @@ func documentSuper(t *testing.T) ([]byte, map[string]uint64) {
 	}
 	s := superblock{
 		version: wide(2), id: Identity{wide(3), wide(4), raft.Incarnation(wide(5))}, boot: wide(6), start: wide(7),
-		floor: DurablePosition{
+		durable: DurablePosition{
 			At: Pos{wide(8), uint32(wide(9))}, Link: Pos{wide(10), uint32(wide(11))}, Last: id(12),
 			Hard: raft.HardState{Term: raft.Term(wide(14)), Vote: raft.NodeID(wide(15)), Commit: raft.Index(wide(16))},
 		},

@@ -138,14 +138,14 @@ func TestUnreadableSector(t *testing.T) {
 
 // TestNoSpace fills the disk: the segment at hand and the one that was prepared
 // are the reserve; after them appends are refused, without losing or breaking
-// anything, until there is room.
+// anything, until there is space.
 func TestNoSpace(t *testing.T) {
 	fs := disk.NewMem()
 	o := testOptions(fs)
 	mustCreate(t, o)
 	l, _ := mustOpen(t, o)
 	must(t, l.RunJobs())
-	fs.SetSpace(fs.Used() + 2*blockBytes) // room for a segment's beginning only
+	fs.SetSpace(fs.Used() + 2*blockBytes) // space for a segment's beginning only
 	var all []raft.Entry
 	var err error
 	low := 0 // appends after which Stats reported Low
@@ -174,7 +174,7 @@ func TestNoSpace(t *testing.T) {
 		t.Fatalf("stats of a full disk: %+v", st)
 	}
 	wantEntries(t, l, all)
-	must(t, l.Compact(raft.SnapshotMeta{Last: all[3].ID(), Config: testInitial().Config}, 5)) // compaction needs no room
+	must(t, l.Compact(raft.SnapshotMeta{Last: all[3].ID(), Config: testInitial().Config}, 5)) // compaction needs no space
 	must(t, l.RunJobs())
 	fs.SetSpace(-1)
 	l.Checkpoint()
@@ -188,7 +188,7 @@ func TestNoSpace(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestNoSpaceAtStart: a start needs a fresh segment; without room it returns
+// TestNoSpaceAtStart: a start needs a fresh segment; without space it returns
 // ErrNoSpace and changes nothing.
 func TestNoSpaceAtStart(t *testing.T) {
 	s, _, _ := newScene(t, true)
@@ -205,7 +205,7 @@ func TestNoSpaceAtStart(t *testing.T) {
 	}
 }
 
-// TestStartWithLittleRoom: a start takes a smaller segment where there is no room for a
+// TestStartWithLittleRoom: a start takes a smaller segment where there is no space for a
 // whole one, and the log goes on in full ones when there is.
 func TestStartWithLittleRoom(t *testing.T) {
 	fs := disk.NewMem()
@@ -240,8 +240,8 @@ func TestStartWithLittleRoom(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestStartOnAFullDisk: the segment that was prepared ahead is room enough for a
-// start. A start that is cut off may need room of its own, and loses nothing.
+// TestStartOnAFullDisk: the segment that was prepared ahead is space enough for a
+// start. A start that is cut off may need space of its own, and loses nothing.
 func TestStartOnAFullDisk(t *testing.T) {
 	full := disk.NewMem()
 	o := testOptions(full)

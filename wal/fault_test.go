@@ -408,7 +408,7 @@ func graft(t *testing.T, d, from *driver, name string, at int64, foreign []byte,
 	must(t, err)
 	batches := im.scan(seg.salt, l.block)
 	last := batches[len(batches)-1].h
-	l.chain, l.floor = last.nextChain(), DurablePosition{At: last.end(), Link: src.link}
+	l.chain, l.durable = last.nextChain(), DurablePosition{At: last.end(), Link: src.link}
 	es := entries(1, 2, 1, 50)
 	appendEntries(t, l, es[:1])
 	appendEntries(t, l, es[1:])
@@ -560,7 +560,7 @@ func TestLostBatchBeforeUnprovenTruncation(t *testing.T) {
 	fs.Kill()
 	must(t, fs.Zero(path.Join(testDir, segmentName(lost.Seq)), lost.Offset(), blockBytes))
 
-	m, err := OpenMend(o)
+	m, err := OpenRepair(o)
 	must(t, err)
 	m.Put(old[1:])
 	must(t, m.Finish())

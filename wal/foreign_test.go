@@ -71,7 +71,7 @@ func wantForeignSegment(t *testing.T, fs *disk.Mem) {
 	t.Helper()
 	_, _, err := Open(testOptions(fs))
 	var corrupt *CorruptError
-	if !errors.As(err, &corrupt) || corrupt.Mendable() || !strings.Contains(corrupt.Reason, "belongs to another WAL") {
+	if !errors.As(err, &corrupt) || corrupt.Repairable() || !strings.Contains(corrupt.Reason, "belongs to another WAL") {
 		t.Fatalf("Open returns %v", err)
 	}
 }
@@ -159,7 +159,7 @@ func TestCopyOverOtherSideOfFork(t *testing.T) {
 		overwrite(fs)
 		_, _, err := Open(testOptions(fs))
 		var corrupt *CorruptError
-		if !errors.As(err, &corrupt) || corrupt.Mendable() || !strings.Contains(corrupt.Reason, "does not continue the previous segment") {
+		if !errors.As(err, &corrupt) || corrupt.Repairable() || !strings.Contains(corrupt.Reason, "does not continue the previous segment") {
 			t.Errorf("%s: Open returns %v", name, err)
 		}
 	}

@@ -56,7 +56,7 @@ func dumpHex(b []byte) string {
 func goldenSuper() superblock {
 	return superblock{
 		version: 4, id: Identity{Cluster: 0xc1, Member: 0xa1, Incarnation: 0x17}, boot: 3, start: 5,
-		floor: DurablePosition{
+		durable: DurablePosition{
 			At: Pos{7, 12}, Link: Pos{6, 2}, Last: raft.EntryID{Index: 90, Term: 8},
 			Hard: raft.HardState{Term: 9, Vote: 2, Commit: 88},
 		},
@@ -97,7 +97,7 @@ func TestSuperLeavesOutWhatDoesNotFit(t *testing.T) {
 	}
 	s.snapshot.Config.Config.Members = []raft.Member{{ID: 1, Voter: true, Address: strings.Repeat("x", 3860)}}
 	b, err = s.encode(0)
-	must(t, err) // no room for the peers: an old disk is then found less surely, but the member works
+	must(t, err) // no space for the peers: an old disk is then found less surely, but the member works
 	if back, err = decodeSuper(b, 0); err != nil || len(back.peers) != 0 {
 		t.Errorf("peers %+v beside a large configuration: %v", back.peers, err)
 	}

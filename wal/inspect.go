@@ -70,7 +70,7 @@ type SuperRow struct {
 	Identity
 	Boot     uint64
 	Start    uint64
-	Floor    DurablePosition
+	Durable  DurablePosition `json:"Floor"` // scripts read this key
 	Snapshot raft.EntryID
 	Active   raft.ConfigAt
 	Peers    []HighWaterMark
@@ -255,7 +255,7 @@ func verify(fs vfs.FS, dir string, salvage bool) (r *replay, corrupt *CorruptErr
 	}
 	s := r.super
 	rep.Super = SuperRow{
-		Version: s.version, Identity: s.id, Boot: s.boot, Start: s.start, Floor: s.floor,
+		Version: s.version, Identity: s.id, Boot: s.boot, Start: s.start, Durable: s.durable,
 		Snapshot: s.snapshot.Last, Active: s.active, Peers: s.peers,
 	}
 	rep.Segments, rep.Batches = len(r.segments), r.intactBatches

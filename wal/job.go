@@ -88,7 +88,7 @@ func (l *Log) RunJobs() error {
 // If preallocation failed on a full disk, Checkpoint also allows another attempt. Call it every second.
 func (l *Log) Checkpoint() {
 	l.retryPrepare = true
-	if l.floor.At != l.super.floor.At {
+	if l.durable.At != l.super.durable.At {
 		l.due.super = true
 	}
 }
@@ -117,7 +117,7 @@ func (l *Log) Promise(h raft.HardState) {
 // Promised reports whether the superblock on disk contains the term and vote in h, or newer ones.
 func (l *Log) Promised(h raft.HardState) bool {
 	h.Commit = 0
-	held := l.super.floor.Hard
+	held := l.super.durable.Hard
 	held.Commit = 0
 	return mergeHard(held, h) == held
 }
@@ -148,8 +148,8 @@ func (l *Log) superJob() *Job {
 func (l *Log) nextSuper() superblock {
 	s := l.super
 	s.version++
-	s.floor = l.floor
-	s.floor.Hard = mergeHard(l.floor.Hard, l.promised)
+	s.durable = l.durable
+	s.durable.Hard = mergeHard(l.durable.Hard, l.promised)
 	s.snapshot = l.state.snapshot
 	s.active = l.activeConfig()
 	if l.undoBoot {
@@ -167,7 +167,7 @@ func (l *Log) nextSuper() superblock {
 func (l *Log) superWritten(s superblock) {
 	start := l.super.start
 	l.super = s
-	l.state.hard = mergeHard(l.state.hard, s.floor.Hard)
+	l.state.hard = mergeHard(l.state.hard, s.durable.Hard)
 	l.super.start = max(start, s.start)
 	l.due.super = l.due.super || l.super.start != s.start
 	for len(l.segments) > 1 && l.segments[0].seq < s.start {

@@ -121,7 +121,7 @@ func TestLostBeforeOpen(t *testing.T) {
 }
 
 // TestLostBeforeTorn: what proves the lost batch is the header of one that was
-// being written when the power went. Super's floor is older, so it doesn't tell
+// being written when the power went. Super's durable position is older, so it doesn't tell
 // what the log held there.
 func TestLostBeforeTorn(t *testing.T) {
 	m, _ := newLastMark(t)
@@ -131,25 +131,25 @@ func TestLostBeforeTorn(t *testing.T) {
 	m.refused(t, "a batch zeroed, the next one torn behind its header", 0)
 }
 
-// TestShortNewest cuts the newest segment. What it held up to super's floor may be
+// TestShortNewest cuts the newest segment. What it held up to super's durable position may be
 // known; what came behind it, votes too, is not.
 func TestShortNewest(t *testing.T) {
-	for _, where := range []string{"behind the floor", "at the floor", "before the last mark", "behind the header", "in the header", "the file"} {
+	for _, where := range []string{"behind the durable position", "at the floor", "before the last mark", "behind the header", "in the header", "the file"} {
 		m, l := newLastMark(t)
 		must(t, l.Idle())
 		l.Checkpoint()
 		must(t, l.RunJobs())
-		floor := l.super.floor.At.Offset()
+		durable := l.super.durable.At.Offset()
 		must(t, l.Append(&raft.Persist{HardState: raft.HardState{Term: 7, Vote: 2}, MustSync: true}))
 		must(t, l.Idle())
 		m.fs.Kill()
 		switch where {
-		case "behind the floor":
-			must(t, m.fs.Cut(m.name, floor+1))
-		case "at the floor":
-			must(t, m.fs.Cut(m.name, floor))
+		case "behind the durable position":
+			must(t, m.fs.Cut(m.name, durable+1))
+		case "at the durable position":
+			must(t, m.fs.Cut(m.name, durable))
 		case "before the last mark":
-			must(t, m.fs.Cut(m.name, floor-blockBytes))
+			must(t, m.fs.Cut(m.name, durable-blockBytes))
 		case "behind the header":
 			must(t, m.fs.Cut(m.name, blockBytes))
 		case "in the header":
@@ -161,7 +161,7 @@ func TestShortNewest(t *testing.T) {
 	}
 }
 
-// TestShortBeginning cuts all that the newest segment held, when super's floor is
+// TestShortBeginning cuts all that the newest segment held, when super's durable position is
 // still in the one before. It is no file that was prepared and not used: those are
 // as long as they were made.
 func TestShortBeginning(t *testing.T) {
@@ -171,8 +171,8 @@ func TestShortBeginning(t *testing.T) {
 		for i := raft.Index(4); l.current().seq == first; i++ {
 			appendEntries(t, l, []raft.Entry{entry(i, 1, 300)})
 		}
-		if l.super.floor.At.Seq != first {
-			t.Fatalf("the floor is at %v", l.super.floor.At)
+		if l.super.durable.At.Seq != first {
+			t.Fatalf("the durable position is at %v", l.super.durable.At)
 		}
 		m.fs.Kill()
 		must(t, m.fs.Cut(path.Join(testDir, segmentName(l.current().seq)), left))
@@ -180,7 +180,7 @@ func TestShortBeginning(t *testing.T) {
 	}
 }
 
-// TestSizeUnknown cuts free room off a segment from before headers told the
+// TestSizeUnknown cuts free space off a segment from before headers told the
 // file's size: nothing says that it was longer, and nothing is lost.
 func TestSizeUnknown(t *testing.T) {
 	m, l := newLastMark(t)

@@ -157,7 +157,7 @@ func (s *layout) noteSuperDamage() {
 // used, because recycling the segment replaces that file.
 func (s *layout) classifyFiles(names []string) []uint64 {
 	var seqs []uint64
-	s.seqMax = max(s.super.floor.At.Seq, s.super.start-1)
+	s.seqMax = max(s.super.durable.At.Seq, s.super.start-1)
 	for _, name := range names {
 		seq, ok := parseName(name, segmentSuffix)
 		if ok {
@@ -222,8 +222,8 @@ func (s *layout) probe(seq uint64, next *segmentInfo) (seg *segmentInfo, inUse b
 		seg.missing = true
 		return seg, false, nil
 	}
-	floor := s.super.floor.At
-	inUse = Pos{seq, 1}.Before(floor) && floor.Seq == seq || im.truncated()
+	durable := s.super.durable.At
+	inUse = Pos{seq, 1}.Before(durable) && durable.Seq == seq || im.truncated()
 	seg.openUnreadable = im.unreadable[1]
 	salt, headerOK, err := im.salt(s.owner)
 	if errors.Is(err, ErrVersion) {
@@ -310,9 +310,9 @@ func countIntact(batches []scannedBatch) (n int) {
 // (see [layout.probe]). If there is no such file but the superblock records a synced position, findNewest
 // returns that position's segment, marked as missing. The result is nil if the log has no segment yet.
 func (s *layout) findNewest(seqs []uint64) (*segmentInfo, error) {
-	floor := s.super.floor.At.Seq
+	durable := s.super.durable.At.Seq
 	for _, seq := range slices.Backward(seqs) {
-		if seq < max(floor, s.super.start) {
+		if seq < max(durable, s.super.start) {
 			break
 		}
 		seg, inUse, err := s.probe(seq, nil)
@@ -323,10 +323,10 @@ func (s *layout) findNewest(seqs []uint64) (*segmentInfo, error) {
 			s.maybeNewest = append(s.maybeNewest, segmentName(seq))
 		}
 	}
-	if floor == 0 {
+	if durable == 0 {
 		return nil, nil // no Open has completed yet
 	}
-	return &segmentInfo{seq: floor, missing: true}, nil
+	return &segmentInfo{seq: durable, missing: true}, nil
 }
 
 // followLinks lists the log's segments in s.segments, and the other segment files in s.unlinked. Each
@@ -367,8 +367,8 @@ func (s *layout) inferLink(seg *segmentInfo, seqs []uint64) {
 	if seg.open != nil || seg.seq <= s.super.start {
 		return
 	}
-	if s.super.floor.At.Seq == seg.seq {
-		seg.link = s.super.floor.Link
+	if s.super.durable.At.Seq == seg.seq {
+		seg.link = s.super.durable.Link
 		return
 	}
 	seg.linkGuessed = true

@@ -14,8 +14,8 @@ import (
 type Log struct {
 	// Invariants:
 	//  1. segments is not empty. The next batch is written to the last segment, at block l.block.
-	//  2. All batches that Append has acknowledged are before floor.At, except under SyncNone.
-	//  3. The durable position in the superblock on disk is never after floor.At.
+	//  2. All batches that Append has acknowledged are before durable.At, except under SyncNone.
+	//  3. The durable position in the superblock on disk is never after durable.At.
 	//  4. Once failed is set, the Log performs no more writes.
 
 	o    Options
@@ -28,9 +28,9 @@ type Log struct {
 	chain    uint32
 	// link is the position in an older segment that the current segment continues from.
 	link Pos
-	// floor is the position up to which the log is synced, and the log's state at that position.
-	floor DurablePosition
-	// marked is the end of the last mark (empty batch) that Idle wrote. If it equals floor.At, nothing has been
+	// durable is the position up to which the log is synced, and the log's state at that position.
+	durable DurablePosition
+	// marked is the end of the last mark (empty batch) that Idle wrote. If it equals durable.At, nothing has been
 	// synced since, and no new mark is needed.
 	marked Pos
 	enc    encoder
@@ -221,7 +221,7 @@ func (l *Log) write(b *batch) error {
 	if n := batchBlocks(payloadBytes(rows)); l.block+n > l.current().blocks {
 		return l.startSegment(b, 0)
 	}
-	h := header{kind: b.kind, synced: l.floor.At}
+	h := header{kind: b.kind, synced: l.durable.At}
 	return l.writeBatch(&h, b, rows)
 }
 
@@ -245,7 +245,7 @@ func (l *Log) startSegment(b *batch, extraBlocks uint32) error {
 	}
 	s.base = b.prev.Index
 	l.segments = append(l.segments, s)
-	l.block, l.link = 1, l.floor.At
+	l.block, l.link = 1, l.durable.At
 	if before, err := l.segment(l.link.Seq); err == nil {
 		before.end = l.link.Block
 	}
@@ -262,22 +262,22 @@ func (l *Log) startSegment(b *batch, extraBlocks uint32) error {
 // syncCurrent syncs the current segment if it has unsynced batches, which happens only under SyncNone.
 func (l *Log) syncCurrent() error {
 	end := Pos{l.current().seq, l.block}
-	if l.floor.At == end {
+	if l.durable.At == end {
 		return nil
 	}
 	if err := l.current().file.SyncData(); err != nil {
 		return err
 	}
 	l.stats.Syncs++
-	l.advanceFloor(end)
+	l.advanceDurable(end)
 	return nil
 }
 
-// advanceFloor records that the log, in its current state, is synced up to the given position.
-func (l *Log) advanceFloor(at Pos) {
+// advanceDurable records that the log, in its current state, is synced up to the given position.
+func (l *Log) advanceDurable(at Pos) {
 	hard := l.state.hard
 	hard.Commit = min(hard.Commit, l.state.last.Index)
-	l.floor = DurablePosition{At: at, Link: l.link, Last: l.state.last, Hard: hard}
+	l.durable = DurablePosition{At: at, Link: l.link, Last: l.state.last, Hard: hard}
 }
 
 // writeBatch writes a batch at the current position, syncs it if the policy requires, and updates the
@@ -304,7 +304,7 @@ func (l *Log) writeBatch(h *header, b *batch, rows []raft.Entry) error {
 		l.stats.EntryBytes += uint64(len(b.entries[i].Data))
 	}
 	if sync {
-		l.advanceFloor(h.end())
+		l.advanceDurable(h.end())
 	}
 	return nil
 }
@@ -377,14 +377,14 @@ func (l *Log) Idle() error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	if !l.o.Policy.Safe() || l.floor.At == later(l.marked, l.super.floor.At) {
+	if !l.o.Policy.Safe() || l.durable.At == later(l.marked, l.super.durable.At) {
 		return nil
 	}
-	proves := l.floor.At
+	proves := l.durable.At
 	if err := l.write(&batch{kind: KindMark, prev: l.state.last, hard: l.state.hard, mustSync: true}); err != nil {
 		return err
 	}
-	l.marked = later(proves, l.floor.At)
+	l.marked = later(proves, l.durable.At)
 	return nil
 }
 
@@ -417,7 +417,7 @@ func (l *Log) seal() error {
 			return err
 		}
 	}
-	l.advanceFloor(l.floor.At) // the commit index may have advanced without a write
+	l.advanceDurable(l.durable.At) // the commit index may have advanced without a write
 	s := l.nextSuper()
 	if err := writeSuper(l.superFile, s); err != nil {
 		return l.fail(err)

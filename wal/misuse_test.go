@@ -150,12 +150,12 @@ func TestCompactAfterOversizedConfiguration(t *testing.T) {
 	must(t, l.Close())
 }
 
-func TestMendRefusesMalformedSnapshot(t *testing.T) {
+func TestRepairRefusesMalformedSnapshot(t *testing.T) {
 	o := testOptions(vfs.NewMem())
 	mustCreate(t, o)
 	l, _ := mustOpen(t, o)
 	must(t, l.Close())
-	m, err := OpenMend(o)
+	m, err := OpenRepair(o)
 	must(t, err)
 	meta := testInitial()
 	meta.Last, meta.Config.Config.Members[1].ID = raft.EntryID{Index: 9, Term: 2}, 1

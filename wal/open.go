@@ -224,7 +224,7 @@ func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]ra
 		}
 		b.entries = entries
 	}
-	l.floor.At = r.base
+	l.durable.At = r.base
 	if err := l.reusePreallocated(r); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// fullLog is a log whose disk has no room for another batch, with the last entry of it.
+// fullLog is a log whose disk has no space for another batch, with the last entry of it.
 func fullLog(t *testing.T) (*disk.Mem, Options, *Log, raft.Index) {
 	t.Helper()
 	fs := disk.NewMem()
@@ -27,8 +27,8 @@ func fullLog(t *testing.T) (*disk.Mem, Options, *Log, raft.Index) {
 	}
 }
 
-// TestPromiseOnAFullDisk: a vote for which no batch has room is in super as soon as
-// Promised says so, whenever the power fails, and a write that waited for room, and
+// TestPromiseOnAFullDisk: a vote for which no batch has space is in super as soon as
+// Promised says so, whenever the power fails, and a write that waited for space, and
 // knows nothing of the vote, doesn't take it back.
 func TestPromiseOnAFullDisk(t *testing.T) {
 	vote := raft.HardState{Term: 7, Vote: 3}

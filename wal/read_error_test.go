@@ -41,7 +41,7 @@ func TestReadErrorHidesNoSyncedBatch(t *testing.T) {
 	}
 }
 
-// Recovery reads a segment more than once. If only the first reads fail, the later ones must not take the batches for free room.
+// Recovery reads a segment more than once. If only the first reads fail, the later ones must not take the batches for free space.
 func TestTransientReadErrorHidesNoSyncedBatch(t *testing.T) {
 	d := unprovenLog(t)
 	for times := 1; times <= 40; times++ {

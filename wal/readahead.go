@@ -23,15 +23,15 @@ func (r *replay) replaySegments() error {
 		ring = make([]loadedSegment, 2)
 	}
 	ring[0].im, r.buf = &segmentImage{data: r.buf}, nil // reuse the layout's buffer
-	begun := 0
+	started := 0
 	defer func() {
-		for i := range min(begun, len(ring)) {
+		for i := range min(started, len(ring)) {
 			ring[i].wait()
 		}
 	}()
 	for i, seg := range r.segments {
-		for ; begun < min(i+len(ring), len(r.segments)); begun++ {
-			r.startLoad(&ring[begun%len(ring)], r.segments[begun])
+		for ; started < min(i+len(ring), len(r.segments)); started++ {
+			r.startLoad(&ring[started%len(ring)], r.segments[started])
 		}
 		loaded := &ring[i%len(ring)]
 		loaded.wait()

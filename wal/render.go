@@ -59,7 +59,7 @@ func WriteReport(w io.Writer, r Report) error {
 	s := r.Super
 	fmt.Fprintf(&b, "super     version %d: cluster %x member %x incarnation %x, started %s\n",
 		s.Version, s.Cluster, s.Member, uint64(s.Incarnation), counted(s.Boot, "time", "times"))
-	fmt.Fprintf(&b, "          log starts in segment %d after snapshot %v; durable at least to %v\n", s.Start, s.Snapshot, s.Floor.At)
+	fmt.Fprintf(&b, "          log starts in segment %d after snapshot %v; durable at least to %v\n", s.Start, s.Snapshot, s.Durable.At)
 	fmt.Fprintf(&b, "log       %s, %s, entries %v to %v, proven to %v\n",
 		counted(r.Segments, "segment", "segments"), counted(r.Batches, "batch", "batches"), r.First, r.Last, r.Proven)
 	fmt.Fprintf(&b, "hard      term %d, vote %v, commit %d\n", r.HardState.Term, r.HardState.Vote, r.HardState.Commit)

@@ -1,169 +1,220 @@
 package wal
 
 import (
-	"cmp"
-	"slices"
+	"errors"
+	"fmt"
+	"io"
+	"sort"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// This file writes and replays repair batches. A repair batch is appended to the log like any other batch. It
-// holds intact copies, fetched from peers, that recovery substitutes for corrupt entries.
-
-// repairBytesMax bounds the data of one repair batch, unless a single entry is larger.
-const repairBytesMax = 4 << 20
-
-// writeRepairs appends the given copies of corrupt entries to the log, in batches of consecutive
-// entries. It then writes an empty batch that proves to recovery that the copies were synced.
-func (l *Log) writeRepairs(entries []raft.Entry) error {
-	for len(entries) > 0 {
-		n, bytes := 1, len(entries[0].Data)
-		for n < len(entries) && entries[n].Index == entries[n-1].Index+1 && bytes+len(entries[n].Data) <= repairBytesMax {
-			bytes += len(entries[n].Data)
-			n++
-		}
-		if err := l.writeRepair(entries[:n]); err != nil {
-			return err
-		}
-		entries = entries[n:]
-	}
-	return l.Idle()
+// Repair repairs a log that [Open] rejects because some entries are corrupt (docs/reference/log-format.md, recovery
+// step 9). The caller fetches the entries that [Repair.Missing] lists from other members, passes them to
+// [Repair.Put], and calls [Repair.Finish]. The caller must call [Repair.Close] whether or not the repair
+// succeeds.
+//
+// One peer's copy is enough, and no quorum is needed. An index and a term identify an entry across the
+// cluster, and two logs that contain the same entry agree on all earlier entries (log matching, Raft §5.3).
+type Repair struct {
+	o       Options
+	lock    io.Closer
+	r       *replay
+	fetched map[raft.Index]raft.Entry
+	oldLast raft.Index // the log's last index before the repair
 }
 
-func (l *Log) writeRepair(entries []raft.Entry) error {
-	first := entries[0]
-	// The header has a field for the previous entry's term, which may be unknown. Use the first entry's term as
-	// a placeholder. This is safe because recovery takes each repaired entry's index and term from the entry's
-	// own metadata.
-	b := &batch{kind: KindRepair, prev: raft.EntryID{Index: first.Index - 1, Term: first.Term}, hard: l.state.hard, entries: entries, mustSync: true}
-	rows := l.enc.rowsOf(b)
-	if n := batchBlocks(payloadBytes(rows)); l.block+n > l.current().blocks {
-		mark := &batch{kind: KindMark, prev: l.state.last, hard: l.state.hard}
-		if err := l.startSegment(mark, n); err != nil {
-			return err
-		}
+// OpenRepair locks a log for repair with data from peers. The log may have corrupt entries, or may be
+// intact but have lost the snapshot file that it depends on. If peers can't repair the log, OpenRepair
+// returns the same error as [Open].
+func OpenRepair(o Options) (*Repair, error) {
+	o, err := o.withDefaults()
+	if err != nil {
+		return nil, err
 	}
-	h := header{kind: b.kind, synced: l.floor.At}
-	return l.writeBatch(&h, b, rows)
+	lock, err := Lock(o.FS, o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	r, err := replayLog(o.FS, o.Dir, o.SegmentBytes)
+	corrupt := (*CorruptError)(nil)
+	if err != nil && !(errors.As(err, &corrupt) && corrupt.Repairable()) {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return &Repair{o: o, lock: lock, r: r, fetched: map[raft.Index]raft.Entry{}, oldLast: r.state.last.Index}, nil
 }
 
-// applyRepair replays a repair batch, which holds intact copies of entries that are corrupt earlier in the log.
-// A batch that is not known to have been synced may exist only in the page cache, so it is ignored. Its entries
-// then remain corrupt, and must be repaired again.
-func (r *replay) applyRepair(sb scannedBatch) {
-	if r.proven.Before(sb.h.end()) {
-		return
+// Repairable reports whether the log can be repaired from peers: only entries are lost, and their indexes are
+// known.
+func (e *CorruptError) Repairable() bool { return e.Reason == "" && len(e.Faults) > 0 }
+
+// Missing returns the ranges of entries that still have to be fetched.
+func (m *Repair) Missing() (list []Wanted) {
+	for _, f := range m.r.state.faults {
+		w := Wanted{First: f.First, Last: f.Last, End: f.end}
+		for w.First <= w.Last && m.isFetched(w.First) {
+			w.First++
+		}
+		for w.First < w.Last && m.isFetched(w.Last) {
+			w.Last--
+		}
+		if w.First <= w.Last {
+			list = append(list, w)
+		}
 	}
-	for from := 0; from < len(sb.rows); {
-		to := from
-		i := slices.IndexFunc(r.state.faults, func(f Fault) bool { return f.First <= sb.rows[from].id.Index && sb.rows[from].id.Index <= f.Last })
-		for i >= 0 && to < len(sb.rows) && sb.rows[to].id.Index <= r.state.faults[i].Last {
-			if _, ok := sb.rows[to].entry(sb.payload); !ok {
-				break
+	return list
+}
+
+func (m *Repair) isFetched(i raft.Index) bool { _, ok := m.fetched[i]; return ok }
+
+// Put accepts entries that a peer returned for the ranges from [Repair.Missing]. It keeps the entries that
+// match missing ones, and returns their number.
+func (m *Repair) Put(entries []raft.Entry) (kept int) {
+	for _, e := range entries {
+		if !m.isFetched(e.Index) && m.isMissing(e) {
+			m.fetched[e.Index] = e
+			kept++
+		}
+	}
+	return kept
+}
+
+// isMissing reports whether e is a valid copy of a lost entry. e must match the lost entry's term and CRC,
+// where those survive. If the term is lost too, e.Term must lie between the known terms that bound the lost
+// range.
+func (m *Repair) isMissing(e raft.Entry) bool {
+	faults := m.r.state.faults
+	n := sort.Search(len(faults), func(i int) bool { return faults[i].Last >= e.Index })
+	if n == len(faults) || e.Index < faults[n].First || raft.EntryCRC(e) != e.CRC {
+		return false
+	}
+	f, k := faults[n], int(e.Index-faults[n].First)
+	if f.Known() {
+		return f.Terms[k] == e.Term && (k >= len(f.CRCs) || f.CRCs[k] == e.CRC)
+	}
+	before, _ := m.r.state.term(f.First - 1)
+	return before <= e.Term && e.Term <= f.end.Term && (e.Index < f.end.Index || e.Term == f.end.Term)
+}
+
+// Finish durably writes the fetched entries to the log and closes it, so that the next [Open] succeeds. It
+// returns an error if entries are still missing. If the process crashes during Finish, the repair can be
+// repeated.
+func (m *Repair) Finish() error {
+	if left := m.Missing(); len(left) > 0 {
+		return fmt.Errorf("wal: entries %d to %d are still missing", left[0].First, left[0].Last)
+	}
+	if err := verifyStorable(m.r.state.snapshot); err != nil { // the snapshot may come from Cover or Install
+		return err
+	}
+	if err := m.adoptConfigs(); err != nil {
+		return err
+	}
+	l := newLog(m.o, m.r)
+	l.lock, m.lock = m.lock, nil
+	err := l.openFiles(m.r)
+	if err == nil {
+		err = l.startAfterRecovery(m.r, m.entryReader(l))
+	}
+	if err == nil {
+		err = l.writeRepairs(m.repairs(l.state.faults))
+	}
+	if err != nil {
+		return errors.Join(err, l.release())
+	}
+	return l.Close()
+}
+
+// adoptConfigs adds the fetched configuration entries to the log's state, so that the superblock records the
+// newest configuration.
+func (m *Repair) adoptConfigs() error {
+	for _, e := range m.repairs(m.r.state.faults) {
+		if e.Type != raft.EntryConfig {
+			continue
+		}
+		config, err := raft.DecodeConfiguration(e.Data)
+		if err != nil {
+			return fmt.Errorf("wal: fetched configuration entry %v: %w", e.ID(), err)
+		}
+		m.r.state.insertConfig(raft.ConfigAt{At: e.ID(), Config: config})
+	}
+	return nil
+}
+
+// repairs returns the fetched copies of the entries in the given corrupt ranges.
+func (m *Repair) repairs(faults []Fault) (entries []raft.Entry) {
+	for _, f := range faults {
+		for i := f.First; i <= f.Last; i++ {
+			entries = append(entries, m.fetched[i])
+		}
+	}
+	return entries
+}
+
+// entryReader returns a function that reads the entries in [from, to]. The function prefers fetched entries,
+// and reads the others from l.
+func (m *Repair) entryReader(l *Log) func(from, to raft.Index) ([]raft.Entry, error) {
+	return func(from, to raft.Index) (all []raft.Entry, err error) {
+		for from <= to {
+			if e, ok := m.fetched[from]; ok {
+				all, from = append(all, e), from+1
+				continue
 			}
-			to++
+			end := from
+			for end < to && !m.isFetched(end+1) {
+				end++
+			}
+			entries, err := l.readAll(from, end)
+			if err != nil {
+				return nil, err
+			}
+			all, from = append(all, entries...), end+1
 		}
-		if to == from {
-			from++ // the entry needs no repair, or this copy is also corrupt
-			continue
-		}
-		r.state.restoreEntries(i, sb, sb.rows[from:to])
-		from = to
+		return all, nil
 	}
 }
 
-// restoreEntries marks the consecutive entries in rows as repaired: it removes them from the corrupt
-// range s.faults[i], and records that they are now stored in the batch sb.
-func (s *state) restoreEntries(i int, sb scannedBatch, rows []row) {
-	first, last := rows[0].id.Index, rows[len(rows)-1].id.Index
-	if snap := s.snapshot.Last; first <= snap.Index+1 && snap.Index < min(last, s.prev.Index) {
-		// The batch that recorded the snapshot's installation was corrupt, so replay started the log
-		// after that batch's entries. Now that those entries are repaired, move the log's start back to
-		// the snapshot.
-		s.prev, rows, first = snap, rows[snap.Index+1-first:], snap.Index+1
+// Close releases the log's lock, unless Finish has already released it.
+func (m *Repair) Close() error {
+	if m.lock == nil {
+		return nil
 	}
-	s.faults = slices.Replace(s.faults, i, i+1, s.faults[i].without(first, last)...)
-	s.relocate(span{first: first, last: last, at: sb.h.pos, bytes: sb.h.payloadBytes})
-	s.setTerms(rows)
-	for _, row := range rows {
-		if row.typ != raft.EntryConfig {
-			continue
-		}
-		e, _ := row.entry(sb.payload)
-		// Skip a malformed configuration: Raft rejects it when the entry is applied.
-		if config, err := raft.DecodeConfiguration(e.Data); err == nil {
-			s.insertConfig(raft.ConfigAt{At: e.ID(), Config: config})
-		}
-	}
+	lock := m.lock
+	m.lock = nil
+	return lock.Close()
 }
 
-// without returns the zero, one or two parts of f that lie outside [first, last].
-func (f Fault) without(first, last raft.Index) (parts []Fault) {
-	if f.First < first {
-		parts = append(parts, f.truncatedAt(first-1))
-	}
-	if last < f.Last {
-		n := int(last + 1 - f.First)
-		f.First, f.Terms, f.CRCs = last+1, f.Terms[min(n, len(f.Terms)):], f.CRCs[min(n, len(f.CRCs)):]
-		parts = append(parts, f)
-	}
-	return parts
+// Covers reports whether a snapshot that ends at the given entry would make some corrupt entries unnecessary,
+// so that they need not be repaired. The snapshot must be newer than the log's start and include at least one
+// corrupt entry, and its last entry must be in the log or after the log's end. For a snapshot that conflicts
+// with the log, see [Repair.Install].
+func (m *Repair) Covers(last raft.EntryID) bool {
+	s := &m.r.state
+	return len(s.faults) > 0 && s.faults[0].First <= last.Index && last.Index > max(s.snapshot.Last.Index, s.prev.Index) &&
+		(last.Index > s.last.Index && last.Term >= s.last.Term || m.contains(last))
 }
 
-// relocate records that the entries of the given span are now stored in that span's batch. It removes their
-// previous locations from s.spans.
-func (s *state) relocate(to span) {
-	spans := make([]span, 0, len(s.spans)+2)
-	for _, p := range s.spans {
-		if p.first < to.first {
-			below := p
-			below.last = min(p.last, to.first-1)
-			spans = append(spans, below)
-		}
+// contains reports whether the given entry is known to be part of the log, either as a copy fetched from a peer
+// or as a local entry. A corrupt entry whose term is lost does not count.
+func (m *Repair) contains(id raft.EntryID) bool {
+	if e, ok := m.fetched[id.Index]; ok {
+		return e.ID() == id
 	}
-	spans = append(spans, to)
-	for _, p := range s.spans {
-		if p.last > to.last {
-			p.first = max(p.first, to.last+1)
-			spans = append(spans, p)
-		}
-	}
-	s.spans = spans
+	return m.r.state.contains(id) && m.r.state.termKnown(id.Index)
 }
 
-// setTerms overwrites the recorded terms of the consecutive entries in rows. The previous terms may have been
-// guesses if the entries were corrupt.
-func (s *state) setTerms(rows []row) {
-	first, last := rows[0].id.Index, rows[len(rows)-1].id.Index
-	after, more := s.term(last + 1)
-	var terms []raft.EntryID
-	add := func(id raft.EntryID) {
-		if n := len(terms); n == 0 || terms[n-1].Term != id.Term {
-			terms = append(terms, id)
-		}
+// Cover compacts the log up to a newer snapshot, which must be durable, so that corrupt log entries which
+// the snapshot covers need not be fetched. It returns false and changes nothing unless [Repair.Covers] is true.
+// [Repair.Finish] makes the change durable.
+func (m *Repair) Cover(meta raft.SnapshotMeta) bool {
+	if !m.Covers(meta.Last) {
+		return false
 	}
-	for _, id := range s.terms {
-		if id.Index < first {
-			add(id)
-		}
+	s := &m.r.state
+	if meta.Last.Index > s.last.Index { // the snapshot replaces the whole log (Raft §7)
+		s.reset(meta)
+		m.r.noteReset(meta)
+		return true
 	}
-	for _, row := range rows {
-		add(row.id)
-	}
-	if more {
-		add(raft.EntryID{Index: last + 1, Term: after})
-	}
-	for _, id := range s.terms {
-		if id.Index > last+1 {
-			add(id)
-		}
-	}
-	s.terms = terms
-}
-
-func (s *state) insertConfig(c raft.ConfigAt) {
-	i, found := slices.BinarySearchFunc(s.configs, c.At.Index, func(c raft.ConfigAt, at raft.Index) int { return cmp.Compare(c.At.Index, at) })
-	if !found {
-		s.configs = slices.Insert(s.configs, i, c)
-	}
+	s.compactToSnapshot(meta)
+	return true
 }

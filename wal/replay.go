@@ -51,8 +51,8 @@ func (r *replay) run() error {
 	s := r.super
 	r.state.snapshot = s.snapshot
 	r.state.startAfter(s.snapshot.Last)
-	r.state.hard = s.floor.Hard
-	r.proven = s.floor.At
+	r.state.hard = s.durable.Hard
+	r.proven = s.durable.At
 	if err := r.replaySegments(); err != nil {
 		return err
 	}
@@ -64,11 +64,11 @@ func (r *replay) run() error {
 	// The superblock also records a last entry, but that entry can be used only if nothing is known to
 	// have been synced after the superblock's position.
 	if g := r.gap; g != nil {
-		if s.floor.At.Before(r.proven) {
+		if s.durable.At.Before(r.proven) {
 			return r.corruptError(fmt.Sprintf("%s at byte %d was durable but is unreadable, and neither the superblock nor a later batch identifies its contents", g.file, g.offset))
 		}
 		faultsBefore := len(r.state.faults)
-		r.resolveGap(s.floor.Last)
+		r.resolveGap(s.durable.Last)
 		if len(r.state.faults) > faultsBefore {
 			r.truncatedReason = fmt.Sprintf("%s is unreadable from byte %d to its end; its contents after the superblock's durable position are unknown", g.file, g.offset)
 		}
@@ -236,7 +236,7 @@ func (r *replay) skipsUnread(h *header) bool {
 // that the two segments belong together: a copy's superblock ends before the link of a leftover segment.
 func (r *replay) breaksChain(seg *segmentInfo) bool {
 	if r.gap != nil {
-		return r.super.version > 0 && r.super.floor.At.Before(seg.link)
+		return r.super.version > 0 && r.super.durable.At.Before(seg.link)
 	}
 	return r.chainKnown && seg.open != nil && seg.open.chain != r.chain
 }

@@ -93,16 +93,16 @@ func (s *Salvage) Recovered() *Recovered {
 }
 
 // CoveredBy reports whether a snapshot that ends at the given entry would cover all corrupt entries, so that
-// the log could be opened after [Mend.Cover]. CoveredBy reads the log again, and returns false if that fails.
+// the log could be opened after [Repair.Cover]. CoveredBy reads the log again, and returns false if that fails.
 func (s *Salvage) CoveredBy(last raft.EntryID) bool {
-	if s.Corrupt == nil || !s.Corrupt.Mendable() {
+	if s.Corrupt == nil || !s.Corrupt.Repairable() {
 		return false
 	}
 	r, err := replayLog(s.log.o.FS, s.log.o.Dir, SegmentBytesDefault)
-	if corrupt := (*CorruptError)(nil); !errors.As(err, &corrupt) || !corrupt.Mendable() {
+	if corrupt := (*CorruptError)(nil); !errors.As(err, &corrupt) || !corrupt.Repairable() {
 		return false
 	}
-	m := Mend{r: r}
+	m := Repair{r: r}
 	return m.Cover(raft.SnapshotMeta{Last: last}) && len(m.Missing()) == 0
 }
 

@@ -189,7 +189,7 @@ func TestScrubSegmentBeforeLostSegment(t *testing.T) {
 	before, lost := l.segments[1], l.segments[2]
 	must(t, l.Close())
 	must(t, fs.Delete(path.Join(testDir, segmentName(lost.seq))))
-	m, err := OpenMend(o)
+	m, err := OpenRepair(o)
 	must(t, err)
 	m.Put(list)
 	must(t, m.Finish())

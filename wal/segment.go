@@ -245,7 +245,7 @@ func (p *preparation) finish() error {
 }
 
 // abandon closes the file after a failure, and ignores errors. It removes a new file. It removes a spare only if the
-// disk is full, because the log has forgotten that spare, and would otherwise lack its space until the next Open.
+// disk is full, because the log no longer tracks that spare, and would otherwise lack its space until the next Open.
 func (p *preparation) abandon(cause error) {
 	if p.file != nil {
 		p.file.Close()

@@ -91,7 +91,7 @@ func (l *Log) Stats() Stats {
 	s := l.stats
 	s.Segments, s.Spares, s.Ready = len(l.segments), len(l.spares), l.ready != nil
 	s.Full = l.full
-	s.First, s.Last, s.Synced = l.state.first(), l.state.last.Index, l.floor.At
+	s.First, s.Last, s.Synced = l.state.first(), l.state.last.Index, l.durable.At
 	if len(l.segments) > 0 {
 		s.BytesLeft = int64(l.current().blocks-l.block) * blockBytes
 	}

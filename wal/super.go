@@ -50,11 +50,11 @@ type HighWaterMark = raft.HighWaterMark
 //	┌─────┬───────┬────┬──────┬───────┬───────┬───────┬──────┬───────┬────┐
 //	│magic│format │CRC │block │ zero  │version│cluster│member│incarn.│boot│
 //	├─────┴───────┴────┴──┬───┴───────┴───────┼───────┴──────┴───────┴────┘
-//	64 start seq          72 floor: seq       80 block  84 link block
+//	64 start seq          72 durable: seq     80 block  84 link block
 //	│                     │                   │         │
 //	├─────────────────────┼───────────────────┼─────────┴─────────────────┐
-//	88 floor: link seq    96 last index       104 last term
-//	112 floor: term       120 vote            128 commit
+//	88 durable: link seq  96 last index       104 last term
+//	112 durable: term     120 vote            128 commit
 //	136 snapshot index    144 snapshot term
 //	152 its configuration: index  160 term    168 length  172 zero
 //	176 active configuration: index  184 term  192 length  196 zero
@@ -71,7 +71,7 @@ type superblock struct {
 	id       Identity
 	boot     uint64
 	start    uint64
-	floor    DurablePosition
+	durable  DurablePosition
 	snapshot raft.SnapshotMeta
 	active   raft.ConfigAt
 	peers    []HighWaterMark
@@ -120,8 +120,8 @@ func (s *superblock) encodeInto(b []byte, block uint32) error {
 	for i, v := range s.words() {
 		le.PutUint64(b[24+8*i:], v)
 	}
-	le.PutUint32(b[80:], s.floor.At.Block)
-	le.PutUint32(b[84:], s.floor.Link.Block)
+	le.PutUint32(b[80:], s.durable.At.Block)
+	le.PutUint32(b[84:], s.durable.Link.Block)
 	if err := s.putLists(b); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (s *superblock) format() uint32 {
 // words returns the superblock's fixed fields from byte offset 24 onward, as 8-byte words. Where the
 // format has two 4-byte fields instead, the word is 0, and the caller fills in those fields.
 func (s *superblock) words() []uint64 {
-	f := s.floor
+	f := s.durable
 	return []uint64{
 		s.version, s.id.Cluster, s.id.Member, uint64(s.id.Incarnation), s.boot, s.start,
 		f.At.Seq, 0, f.Link.Seq, uint64(f.Last.Index), uint64(f.Last.Term),
@@ -154,8 +154,8 @@ func (s *superblock) words() []uint64 {
 func (s *superblock) putLists(b []byte) error {
 	le := binary.LittleEndian
 	at := superFixedBytes
-	var room [1024]byte // more than most configurations need
-	config := raft.AppendConfiguration(room[:0], s.snapshot.Config.Config)
+	var buffer [1024]byte // more than most configurations need
+	config := raft.AppendConfiguration(buffer[:0], s.snapshot.Config.Config)
 	if at+len(config) > len(b) {
 		return fmt.Errorf("%w: %d bytes", errSuperTooBig, len(config))
 	}
@@ -172,7 +172,7 @@ func (s *superblock) putLists(b []byte) error {
 	if s.active.At == s.snapshot.Config.At {
 		return nil
 	}
-	if active := raft.AppendConfiguration(room[:0], s.active.Config); at+len(active) <= len(b) {
+	if active := raft.AppendConfiguration(buffer[:0], s.active.Config); at+len(active) <= len(b) {
 		le.PutUint32(b[192:], uint32(len(active)))
 		copy(b[at:], active)
 	}
@@ -202,7 +202,7 @@ func decodeSuper(b []byte, block uint32) (*superblock, error) {
 	s := &superblock{
 		version: word(24), boot: word(56), start: word(64),
 		id: Identity{Cluster: word(32), Member: word(40), Incarnation: raft.Incarnation(word(48))},
-		floor: DurablePosition{
+		durable: DurablePosition{
 			At: Pos{word(72), le.Uint32(b[80:])}, Link: Pos{word(88), le.Uint32(b[84:])}, Last: id(96),
 			Hard: raft.HardState{Term: raft.Term(word(112)), Vote: raft.NodeID(word(120)), Commit: raft.Index(word(128))},
 		},

@@ -222,9 +222,9 @@ func LastKnown(fs vfs.FS, dir string) (raft.Configuration, raft.EntryID) {
 	case err != nil || s == nil:
 		return raft.Configuration{}, raft.EntryID{}
 	case len(s.active.Config.Members) > 0:
-		return s.active.Config, s.floor.Last
+		return s.active.Config, s.durable.Last
 	}
-	return s.snapshot.Config.Config, s.floor.Last
+	return s.snapshot.Config.Config, s.durable.Last
 }
 
 // Remembered returns the superblock's records of the peers' durable state ([HighWaterMark]), even if the log

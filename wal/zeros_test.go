@@ -24,8 +24,8 @@ func TestZerosAreNotTheEnd(t *testing.T) {
 			s.entries = append(s.entries, e)
 		}
 		at := l.state.spans[9].at
-		if floor := l.super.floor.At; at.Before(floor) {
-			t.Fatalf("super vouches for all up to %v, the batch is at %v", floor, at)
+		if durable := l.super.durable.At; at.Before(durable) {
+			t.Fatalf("super vouches for all up to %v, the batch is at %v", durable, at)
 		}
 		s.fs.Kill()
 		must(t, s.fs.Zero(path.Join(testDir, segmentName(at.Seq)), at.Offset(), int64(count)*blockBytes))

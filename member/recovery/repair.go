@@ -17,7 +17,7 @@ import (
 type repair struct {
 	*starter
 	disk *damagedLog
-	mend *wal.Mend
+	log  *wal.Repair
 	// own is the repair's private reader for the WAL as it was before the repair. The other reader, disk.intact,
 	// can't be shared because it serves the peers' requests concurrently.
 	own *wal.Salvage
@@ -36,18 +36,18 @@ type repair struct {
 
 func (s *starter) openRepair(fs disk.FS, l *damagedLog) (r *repair, err error) {
 	r = &repair{starter: s, disk: l, from: map[string]int{}}
-	if r.mend, err = wal.OpenMend(wal.Options{FS: fs, Dir: s.cfg.LogDir, SegmentBytes: s.cfg.SegmentBytes, Salt: s.cfg.Rand.Uint64}); err != nil {
+	if r.log, err = wal.OpenRepair(wal.Options{FS: fs, Dir: s.cfg.LogDir, SegmentBytes: s.cfg.SegmentBytes, Salt: s.cfg.Rand.Uint64}); err != nil {
 		return nil, err
 	}
 	if r.own, err = wal.OpenSalvage(fs, s.cfg.LogDir); err != nil {
-		return nil, errors.Join(err, r.mend.Close())
+		return nil, errors.Join(err, r.log.Close())
 	}
 	return r, nil
 }
 
 // Close releases the WAL, and deletes the snapshots that were fetched from peers but not installed.
 func (r *repair) Close() error {
-	return errors.Join(removeAll(r.fs, path.Join(r.cfg.Dir, incomingDir)), r.own.Close(), r.mend.Close())
+	return errors.Join(removeAll(r.fs, path.Join(r.cfg.Dir, incomingDir)), r.own.Close(), r.log.Close())
 }
 
 // fetch makes one attempt to repair the disk with entries and snapshots from the peers. If the peers can't supply
@@ -74,7 +74,7 @@ func (r *repair) fetch() (repaired bool, missing, err error) {
 	if lacks := r.missingData(); lacks != nil || r.failed != nil {
 		return false, errors.Join(lacks, errors.Join(failures...)), r.failed
 	}
-	if err := r.mend.Finish(); err != nil {
+	if err := r.log.Finish(); err != nil {
 		return false, nil, err
 	}
 	r.host.Warn("WAL repair complete", "entries-from", r.from)
@@ -89,11 +89,11 @@ func (r *repair) consulted(url string) bool {
 // missingData returns an error that describes the data that the member still lacks, or nil if the member can
 // start.
 func (r *repair) missingData() error {
-	if left := r.mend.Missing(); len(left) > 0 {
+	if left := r.log.Missing(); len(left) > 0 {
 		return fmt.Errorf("no reachable member has entries %d to %d, or has committed other entries in their place", left[0].First, left[0].Last)
 	}
 	if !r.hasState() {
-		return fmt.Errorf("no reachable member has a snapshot and entries up to entry %d", r.mend.Start().Index)
+		return fmt.Errorf("no reachable member has a snapshot and entries up to entry %d", r.log.Start().Index)
 	}
 	return nil
 }
@@ -103,12 +103,12 @@ func (r *repair) fetchEntries(peer source) error {
 	if peer.unproven {
 		return nil // fetchSnapshot reports the reason
 	}
-	for i := 0; i < len(r.mend.Missing()); {
-		entries, err := r.entries(peer, r.mend.Missing()[i])
+	for i := 0; i < len(r.log.Missing()); {
+		entries, err := r.entries(peer, r.log.Missing()[i])
 		if err != nil {
 			return err
 		}
-		kept := r.mend.Put(entries)
+		kept := r.log.Put(entries)
 		r.from[peer.url] += kept
 		if kept == 0 {
 			i++ // this peer can't supply range i, but may still have the next damaged range
@@ -122,7 +122,7 @@ func (r *repair) fetchEntries(peer source) error {
 // them is safe.
 func (r *repair) overrule(peer source) error {
 	var committed []raft.Entry
-	for wanted, ok := r.mend.Disputed(peer.commit); ok && wanted.First <= wanted.Last; {
+	for wanted, ok := r.log.Disputed(peer.commit); ok && wanted.First <= wanted.Last; {
 		entries, err := r.entries(peer, wanted)
 		if err != nil {
 			return err
@@ -132,7 +132,7 @@ func (r *repair) overrule(peer source) error {
 		}
 		committed, wanted.First = append(committed, entries...), entries[len(entries)-1].Index+1
 	}
-	if first := r.mend.Overrule(committed); first > 0 {
+	if first := r.log.Overrule(committed); first > 0 {
 		r.host.Warn("replacing uncommitted entries: a peer has committed different entries at these indexes", "first-index", uint64(first), "peer", peer.url)
 	}
 	return nil

@@ -25,16 +25,16 @@ const incomingDir = "snap.incoming"
 // hasState reports whether the member can rebuild its state machine: either the WAL starts at index 1, or the
 // WAL continues from an intact snapshot.
 func (r *repair) hasState() bool {
-	usable := func(file replica.CheckedSnapshot) bool { return file.Err == nil && r.mend.Continues(file.Last) }
-	return r.mend.Start().Index == 0 || slices.ContainsFunc(r.disk.snapshots, usable)
+	usable := func(file replica.CheckedSnapshot) bool { return file.Err == nil && r.log.Continues(file.Last) }
+	return r.log.Start().Index == 0 || slices.ContainsFunc(r.disk.snapshots, usable)
 }
 
 // useful reports whether a peer's snapshot that ends at the given entry is worth fetching. A snapshot is useful if it
 // would replace damaged WAL entries or raise the commit index. If this member has no usable snapshot, two more kinds
 // are useful: a snapshot from which the WAL continues, and one that ends between r.base and the start of the WAL.
 func (r *repair) useful(last raft.EntryID) bool {
-	closer := r.base.Index < last.Index && last.Index < r.mend.Start().Index
-	return r.mend.Advances(last) || !r.hasState() && (r.mend.Continues(last) || closer)
+	closer := r.base.Index < last.Index && last.Index < r.log.Start().Index
+	return r.log.Advances(last) || !r.hasState() && (r.log.Continues(last) || closer)
 }
 
 // fetchSnapshot fetches and installs a peer's newest snapshot, if that snapshot would advance the repair. A snapshot
@@ -58,7 +58,7 @@ func (r *repair) fetchSnapshot(peer source) error {
 		return err
 	case r.isForeignSnapshot(peer, meta):
 		return errors.Join(errOtherHistory, incoming.Remove(last))
-	case last.Index < r.mend.Start().Index:
+	case last.Index < r.log.Start().Index:
 		r.base = last
 		return nil
 	}
@@ -72,7 +72,7 @@ func (r *repair) rebuildSnapshot(sources []source) error {
 	if err != nil {
 		return err
 	}
-	start := r.mend.Start()
+	start := r.log.Start()
 	gap := wal.Wanted{First: r.base.Index + 1, Last: start.Index, End: start}
 	meta, err := replica.RebuildSnapshot(incoming, r.base, start, r.stream(sources, gap))
 	if err != nil {
@@ -129,7 +129,7 @@ func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 		return err
 	}
 	r.disk.snapshots = append(r.disk.snapshots, replica.CheckedSnapshot{Info: snapshot.Info{Last: meta.Last}})
-	r.mend.Install(meta) // does nothing if the WAL already continues from the snapshot
+	r.log.Install(meta) // does nothing if the WAL already continues from the snapshot
 	r.host.Warn("installed a snapshot to repair this member's data", "index", uint64(meta.Last.Index), "from", origin)
 	return nil
 }

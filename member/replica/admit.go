@@ -72,7 +72,7 @@ func (c *Core) enqueue(r *Request) {
 	c.writes.own = append(c.writes.own, r)
 }
 
-// flushAdmission admits the waiting writes for which the last events have made room.
+// flushAdmission admits the waiting writes for which the last events have made space.
 func (c *Core) flushAdmission(out *Output) {
 	c.admission.Committed(c.node.Commit())
 	if pause := c.admission.TakeTurns(); pause > 0 {

@@ -113,7 +113,7 @@ type Config struct {
 	//   - the changes since the last snapshot, as the quota counts them, exceed both SnapshotLogBytesMin and
 	//     a quarter of the state's size.
 	//
-	// If a [DiskSpaceEvent] has shown that there is room, the snapshot is deferred until the log or the changes are as
+	// If a [DiskSpaceEvent] has shown that there is space, the snapshot is deferred until the log or the changes are as
 	// large as the last snapshot, and the WAL keeps enough spare segments for that much log. Under light load, a
 	// member occasionally takes a snapshot much earlier, and so it does after commands that are slow to replay.
 	// Large, incompressible values can defer a snapshot further. A small or full disk makes a
@@ -128,7 +128,7 @@ type Config struct {
 	// each of which stays open. 0 means no limit.
 	DiskBudgetBytes int64
 	SegmentFilesMax int
-	// LogHasOwnVolume is true if LogDir is on another file system than Dir. The WAL then leaves no room for snapshots.
+	// LogHasOwnVolume is true if LogDir is on another file system than Dir. The WAL then leaves no space for snapshots.
 	LogHasOwnVolume bool
 	// SnapshotBenches holds reusable buffers for writing snapshots. Replicas that run on the same goroutine
 	// may share it. If it is nil, the replica allocates its own.
@@ -377,9 +377,9 @@ type (
 	// seconds. With space to spare, the member keeps a longer WAL and takes fewer snapshots (see
 	// Config.SnapshotLogBytesMin). With little space, it takes more snapshots and keeps fewer entries for followers.
 	DiskSpaceEvent struct{ Bytes int64 }
-	// NoRoomEvent reports that a snapshot from a peer could not be stored, because the disk was full when MissingBytes
-	// of the file were left. The member then deletes files of its own, if that makes enough room.
-	NoRoomEvent struct{ MissingBytes int64 }
+	// LowSpaceEvent reports that a snapshot from a peer could not be stored, because the disk was full when MissingBytes
+	// of the file were left. The member then deletes files of its own, if that makes enough space.
+	LowSpaceEvent struct{ MissingBytes int64 }
 	// SnapshotArrivedEvent reports that a snapshot from a peer is complete, verified and durable in this
 	// member's directory. Bytes is the size of the file.
 	SnapshotArrivedEvent struct {
@@ -419,10 +419,10 @@ type (
 	// which case this member exits. A nonzero By identifies a single refusing peer, which makes this member exit only
 	// if it is bootstrapping a cluster.
 	OtherDiskEvent struct{ By raft.NodeID }
-	// OutvotedEvent reports that this member's state machine has diverged. At identifies an entry after which this
+	// DivergedEvent reports that this member's state machine has diverged. At identifies an entry after which this
 	// member's state hash differs from the majority's. The member then refuses requests with [ErrDiverged], delivers no
 	// watch responses and offers no snapshot. The driver should end its clients' streams and its snapshot transfers.
-	OutvotedEvent struct{ At raft.EntryID }
+	DivergedEvent struct{ At raft.EntryID }
 	// JobDoneEvent reports a finished [Job] to its owner.
 	JobDoneEvent struct {
 		Job Job
@@ -521,7 +521,7 @@ type Request struct {
 	// isn't queued again after a refusal, or after a change of leader or connection.
 	Client interface{ Err() error }
 	// Unawaited marks a Write whose outcome nobody needs. A member forwards such a Write even if its own disk keeps it
-	// from learning the outcome, or if the member is outvoted.
+	// from learning the outcome, or if the member has diverged.
 	Unawaited bool
 	// Flow identifies the client of a Write, so that clients can take turns. If Flow is nil, the Write shares a flow
 	// with the member's own commands.

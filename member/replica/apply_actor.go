@@ -72,7 +72,7 @@ type Apply struct {
 	slicedAt int64            // the store's Written counter (bytes written so far) at the last compaction step
 	owed     int64            // the keys that the next compaction step visits on behalf of the commands since the last step
 	signals  *snapshotSignals // shared with the latest snapshot job
-	// discarded is true if the state was freed to make room for a peer's snapshot, and loading that snapshot failed.
+	// discarded is true if the state was freed to make space for a peer's snapshot, and loading that snapshot failed.
 	// The actor then has no state and ignores all events.
 	discarded bool
 }
@@ -306,7 +306,7 @@ func sameProcess(a, b state.RequestID) bool {
 
 // readLocal serves a serializable read.
 func (a *Apply) readLocal(r *Request) {
-	if a.verdict.outvoted.Load() {
+	if a.verdict.diverged.Load() {
 		r.Done(Reply{Err: ErrDiverged})
 		return
 	}

@@ -52,7 +52,7 @@ func (a *Apply) createWatch(ev *WatchCreateEvent) []mvcc.WatchResponse {
 
 // emit delivers watch responses to the client, through the callback that was registered when the stream was opened.
 func (a *Apply) emit(stream mvcc.StreamID, responses []mvcc.WatchResponse) {
-	if sink := a.sinks[stream]; sink != nil && len(responses) > 0 && !a.verdict.outvoted.Load() {
+	if sink := a.sinks[stream]; sink != nil && len(responses) > 0 && !a.verdict.diverged.Load() {
 		sink(responses)
 	}
 }

@@ -37,7 +37,7 @@ func (w *writeQueue) proposed(own, foreign int) {
 }
 
 // fitting returns how many commands to propose from w.own (this member's clients) and from w.foreign (followers),
-// given the room in the log, in bytes. Each queue gets half of the room, plus whatever the other leaves unused. A
+// given the space in the log, in bytes. Each queue gets half of the space, plus whatever the other leaves unused. A
 // queue may exceed its share by one command, possibly at the other's expense.
 func (w *writeQueue) fitting(room int) (own, foreign int) {
 	_, foreignBytes := prefixReaching(w.foreign, room/2, encodedBytes)
@@ -74,7 +74,7 @@ func dropFirst[T any](list []T, n int) []T {
 }
 
 // shedBacklog trims the commands that wait on a leader, at each tick. If the commands of this member's clients exceed
-// their size limit (backlogFactor) and the room in the log, the newest commands of the busiest clients fail with
+// their size limit (backlogFactor) and the space in the log, the newest commands of the busiest clients fail with
 // ErrTooManyRequests.
 func (c *Core) shedBacklog() {
 	if c.role != raft.Leader {

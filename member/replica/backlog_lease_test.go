@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/state"
 )
 
-// A revocation that waits for room in the log must not end a later lease with the same ID.
+// A revocation that waits for space in the log must not end a later lease with the same ID.
 func TestGrantDoesNotOvertakeWaitingExpiry(t *testing.T) {
 	c := newCluster(t, 3, smallLimits)
 	l := c.leader()

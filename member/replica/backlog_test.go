@@ -72,7 +72,7 @@ func TestEntriesInMemoryAreBounded(t *testing.T) {
 	}
 }
 
-// A burst that exceeds the log's room waits and succeeds. Only what exceeds the backlog as well
+// A burst that exceeds the log's space waits and succeeds. Only what exceeds the backlog as well
 // is refused, and has no effect.
 func TestBurstWaitsForRoom(t *testing.T) {
 	c := newCluster(t, 3, smallLimits)

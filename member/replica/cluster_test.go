@@ -233,7 +233,7 @@ func (m *member) stream(o SnapshotOrder) (ok, unreadable bool) {
 	}
 	if err := recv.Write(recv.Offset(), buf); errors.Is(err, disk.ErrNoSpace) {
 		_ = recv.Close()
-		to.queue = append(to.queue, NoRoomEvent{MissingBytes: file.Size() - (to.fs.Space() - to.fs.Used())})
+		to.queue = append(to.queue, LowSpaceEvent{MissingBytes: file.Size() - (to.fs.Space() - to.fs.Used())})
 		return false, false
 	} else if err != nil {
 		m.c.t.Fatal(err)

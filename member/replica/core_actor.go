@@ -63,7 +63,7 @@ type Core struct {
 	// The member's standing in the cluster.
 	space         clusterSpace
 	handOver      handOver
-	outvoted      outvotedState
+	diverged      divergence
 	verdict       *verdict // shared with the apply actor: whether the state differs from the majority's
 	firstWait     firstWait
 	removal       removal
@@ -90,8 +90,8 @@ func (c *Core) Step(ev Event, out *Output) {
 		ev.Job.Finish(ev.Err, out)
 	case DiskSpaceEvent:
 		out.order(c.snapshots.DiskSpace(ev.Bytes))
-	case OutvotedEvent:
-		c.outvotedBy(ev)
+	case DivergedEvent:
+		c.onDiverged(ev)
 
 	// From peers and their connections.
 	case FrameEvent:
@@ -116,8 +116,8 @@ func (c *Core) Step(ev Event, out *Output) {
 		c.snapshotArrived(ev)
 	case SnapshotSentEvent:
 		c.snapshotSent(ev, out)
-	case NoRoomEvent:
-		out.order(c.snapshots.NoRoomToReceive(c.measure(), ev.MissingBytes))
+	case LowSpaceEvent:
+		out.order(c.snapshots.NoSpaceToReceive(c.measure(), ev.MissingBytes))
 
 	// From the log actor.
 	case PersistedEvent:
@@ -226,7 +226,7 @@ func (c *Core) tick(passed uint64, out *Output) {
 	c.feedStarved()
 
 	// Exit if this member must leave the cluster.
-	c.checkOutvoted(out)
+	c.checkDiverged(out)
 	c.checkRemoval(out)
 
 	c.advance(passed - 1)

@@ -61,7 +61,7 @@ const applyStepBytes = 128 << 10
 // so that the log actor can read the next chunk from disk while the apply actor applies the previous chunk.
 //
 // The apply actor takes its whole queue in one step, and only then responds and reports. The queue therefore stays short
-// while writes wait for room in the window, and on a leader that has caught up, whose renewals share that queue.
+// while writes wait for space in the window, and on a leader that has caught up, whose renewals share that queue.
 func (c *Core) applyChunk() int {
 	chunk := min(c.applyCredit, c.cfg.ApplyBytesMax/4+1)
 	if c.admission.Waiting() > 0 || c.role == raft.Leader && c.applied >= c.callers.from {

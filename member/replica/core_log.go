@@ -19,7 +19,7 @@ type logState struct {
 	after   []raft.Message // messages to send once that write is durable (its Persist.After)
 	stats   wal.Stats
 	low     bool // the WAL has used half of its reserved disk space
-	// startLeft is the room in the segment that the start created, or 0 once the WAL has preallocated another segment.
+	// startLeft is the space in the segment that the start created, or 0 once the WAL has preallocated another segment.
 	startLeft int64
 	// stuck is true while the write in flight waits for disk space. A new term or vote is then written to the WAL's
 	// superblock instead (see full_disk_vote.go).

@@ -52,7 +52,7 @@ func TestSmallVolumeNeverFills(t *testing.T) {
 	}
 }
 
-// With enough room, the member takes the same snapshots and keeps the same log as with an unknown size.
+// With enough space, the member takes the same snapshots and keeps the same log as with an unknown size.
 func TestEnoughRoomChangesNothing(t *testing.T) {
 	history := func(space int64) (steps []string) {
 		m := newMetered(t, 1, space, nil)
@@ -131,7 +131,7 @@ func TestHungTransferLeavesRoom(t *testing.T) {
 	m.c.wantNeverFull()
 }
 
-// Spares that were kept for a small state must not take the room of a larger state's snapshot.
+// Spares that were kept for a small state must not take the space of a larger state's snapshot.
 func TestSparesYieldToGrowingState(t *testing.T) {
 	const volume = 4 * smallVolume
 	m := newMetered(t, 1, volume, nil)
@@ -173,7 +173,7 @@ func BenchmarkSmallestVolume(b *testing.B) {
 	}
 }
 
-// Even the usual four spares must go if the disk shrinks so far that they would take a snapshot's room.
+// Even the usual four spares must go if the disk shrinks so far that they would take a snapshot's space.
 func TestSparesYieldToShrinkingDisk(t *testing.T) {
 	m := newMetered(t, 1, largeDisk, nil)
 	m.grow(256 << 10)
@@ -187,7 +187,7 @@ func TestSparesYieldToShrinkingDisk(t *testing.T) {
 	}
 }
 
-// A volume that holds only the WAL needs no room for the next snapshot.
+// A volume that holds only the WAL needs no space for the next snapshot.
 func TestWALMayFillItsOwnVolume(t *testing.T) {
 	const volume = 4 << 20
 	m := newMetered(t, 1, 0, func(cfg *Config) { cfg.LogHasOwnVolume = true })

@@ -12,8 +12,8 @@ type clusterSpace struct {
 	noQuorum bool
 	// refusedUntil is the tick until which a follower remembers that the leader refused a command (see noteRefused).
 	refusedUntil uint64
-	// othersRoomUntil is the tick until which the other members count as a quorum with disk space.
-	othersRoomUntil uint64
+	// othersSpaceUntil is the tick until which the other members count as a quorum with disk space.
+	othersSpaceUntil uint64
 }
 
 // refusesForRoom reports whether the encoded command body must be rejected because disks are full. While a quorum has
@@ -21,13 +21,13 @@ type clusterSpace struct {
 // forwards them, even if it must apply them from memory. Once no quorum has space, what remains in the preallocated WAL
 // segments is saved for the commands that allowedOnFullDisk accepts (docs/reference/disk-faults.md).
 func (c *Core) refusesForRoom(body []byte) bool {
-	return c.shortOfRoom() && !c.allowedOnFullDisk(body)
+	return c.quorumLacksSpace() && !c.allowedOnFullDisk(body)
 }
 
-// shortOfRoom reports whether the cluster appears to be out of disk space. A leader knows which
+// quorumLacksSpace reports whether the cluster appears to be out of disk space. A leader knows which
 // members' disks are full. A follower knows only about its own disk, and what the leader has
 // recently reported or refused.
-func (c *Core) shortOfRoom() bool {
+func (c *Core) quorumLacksSpace() bool {
 	switch {
 	case c.node.Role() == raft.Leader:
 		// space.noQuorum is updated only once per tick, so ask Raft directly if the local disk is full.
@@ -43,19 +43,19 @@ func (c *Core) shortOfRoom() bool {
 func (c *Core) checkClusterSpace() {
 	c.space.noQuorum = c.node.Role() == raft.Leader && c.node.QuorumLacksSpace()
 	if c.node.OthersHaveRoom() {
-		c.space.othersRoomUntil = c.now + uint64(c.cfg.ElectionTicks)
+		c.space.othersSpaceUntil = c.now + uint64(c.cfg.ElectionTicks)
 	}
 }
 
 // FullBesideQuorum reports whether this member's WAL is waiting for disk space, while the other members are known to form a
 // quorum that has space. The member then serves its clients as with a hung disk (stalled_disk.go), but adds no redundancy.
 // Only the core's goroutine may call FullBesideQuorum.
-func (c *Core) FullBesideQuorum() bool { return c.log.stuck && c.now < c.space.othersRoomUntil }
+func (c *Core) FullBesideQuorum() bool { return c.log.stuck && c.now < c.space.othersSpaceUntil }
 
 // reserveChanged handles the report that the WAL's reserve is running out, or has recovered.
 func (c *Core) reserveChanged(low bool) {
 	if !low {
-		c.snapshots.WALHasRoom()
+		c.snapshots.WALHasSpace()
 	}
 	c.setLow(low)
 }
@@ -69,7 +69,7 @@ func (c *Core) setLow(low bool) {
 
 // noteRefused records that the leader has refused a forwarded command because it is overloaded or out of disk space.
 // For one election timeout, a follower whose own disk is full then assumes that the cluster is out of space (see
-// shortOfRoom).
+// quorumLacksSpace).
 func (c *Core) noteRefused() { c.space.refusedUntil = c.now + uint64(c.cfg.ElectionTicks) }
 
 // deletionsEndBytes is the part of the WAL's reserve that is left for the compaction that follows the last deletion.
@@ -78,7 +78,7 @@ const deletionsEndBytes = 256 << 10
 // allowedOnFullDisk reports whether a command is accepted while disks are full. Alarms, lease
 // revocations, compactions and member attributes always are, because they free space or inform
 // operators. Other commands that add no data are accepted until the WAL has only its last reserve
-// left. A plain deletion is accepted for longer, because it may be the only way to make room for a snapshot.
+// left. A plain deletion is accepted for longer, because it may be the only way to make space for a snapshot.
 func (c *Core) allowedOnFullDisk(encoded []byte) bool {
 	body, err := state.DecodeBody(encoded)
 	if err != nil {
@@ -95,7 +95,7 @@ func (c *Core) allowedOnFullDisk(encoded []byte) bool {
 	return state.CheckAlarms(body, true, false) == nil && c.log.stats.BytesLeft > c.lastReserveBytes()
 }
 
-// lastReserveBytes returns the room in the WAL that is kept for the commands that free space. A start on a full disk
+// lastReserveBytes returns the space in the WAL that is kept for the commands that free space. A start on a full disk
 // creates a small segment. Half of that segment is for other commands, because a client must log in before it can delete.
 func (c *Core) lastReserveBytes() int64 {
 	quarter := c.cfg.SegmentBytes / 4

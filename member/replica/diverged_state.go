@@ -18,15 +18,15 @@ func divergedError(cfg *Config, at raft.Index) error {
 		"The data in %s can't be trusted; the member must rejoin and resynchronize from its peers. Test this machine's memory", ErrDiverged, at, cfg.Dir)
 }
 
-// verdict records that this member is outvoted. From then on, the member's state must not reach a client or a peer,
+// verdict records that this member has diverged. From then on, the member's state must not reach a client or a peer,
 // however long the disk delays the exit. The actors share the verdict, so that it overtakes the apply actor's queue.
-type verdict struct{ outvoted atomic.Bool }
+type verdict struct{ diverged atomic.Bool }
 
 // screen returns the reply that a client may get. A write with a withheld result has taken effect, so its error
 // is ambiguous.
 func (v *verdict) screen(reply Reply) Reply {
 	switch {
-	case reply.Err != nil || !v.outvoted.Load():
+	case reply.Err != nil || !v.diverged.Load():
 		return reply
 	case reply.Result != nil:
 		return Reply{Err: ErrStopped}
@@ -34,39 +34,39 @@ func (v *verdict) screen(reply Reply) Reply {
 	return Reply{Err: ErrDiverged}
 }
 
-// resignLeases ends the lease duties of an outvoted leader, whose state may lack a lease or have a wrong TTL. Followers
+// resignLeases ends the lease duties of a diverged leader, whose state may lack a lease or have a wrong TTL. Followers
 // repeat their lease requests until the next leader responds, and that leader restarts every lease.
 func (a *Apply) resignLeases() {
-	if a.leadTerm != 0 && a.verdict.outvoted.Load() {
+	if a.leadTerm != 0 && a.verdict.diverged.Load() {
 		a.leadTerm = 0
 		a.lessor.Follow()
 	}
 }
 
-// outvotedState tracks the shutdown of this member after its state hash was found to differ from the majority's. A
+// divergence tracks the shutdown of this member after its state hash was found to differ from the majority's. A
 // leader first transfers leadership, so that clients don't have to wait for an election.
-type outvotedState struct {
+type divergence struct {
 	at    raft.Index // entry after which the state differs; 0 if it hasn't diverged
 	until uint64     // tick at which the member exits even if it is still the leader
 	ended bool
 }
 
-// outvotedBy begins this member's shutdown after the driver has found that its state hash differs from the
+// onDiverged begins this member's shutdown after the driver has found that its state hash differs from the
 // majority's. A leader gets two election timeouts to transfer leadership. Until then it still orders the writes and
 // reads that followers forward, because a refusal would stop the healthy majority. Each follower computes their results
 // from its own state.
-func (c *Core) outvotedBy(ev OutvotedEvent) {
-	if c.outvoted.at == 0 {
-		c.verdict.outvoted.Store(true)
-		c.outvoted = outvotedState{at: ev.At.Index, until: c.now + uint64(2*c.cfg.ElectionTicks)}
+func (c *Core) onDiverged(ev DivergedEvent) {
+	if c.diverged.at == 0 {
+		c.verdict.diverged.Store(true)
+		c.diverged = divergence{at: ev.At.Index, until: c.now + uint64(2*c.cfg.ElectionTicks)}
 	}
 }
 
-// checkOutvoted shuts this member down if its state has diverged from the majority's, and marks the disk so that the
+// checkDiverged shuts this member down if its state has diverged from the majority's, and marks the disk so that the
 // member can't restart from it. A leader first waits until it has transferred leadership or the time for the transfer
 // has run out.
-func (c *Core) checkOutvoted(out *Output) {
-	o := &c.outvoted
+func (c *Core) checkDiverged(out *Output) {
+	o := &c.diverged
 	if o.at == 0 || o.ended || c.node.Role() == raft.Leader && c.now < o.until {
 		return
 	}
@@ -74,17 +74,17 @@ func (c *Core) checkOutvoted(out *Output) {
 	c.fenceAndExit(raft.HighWaterMark{Match: o.at}, divergedError(&c.cfg, o.at), out)
 }
 
-// isOutvoted reports whether a fence record says that this member's state diverged from the majority's. A fence
+// isDiverged reports whether a fence record says that this member's state diverged from the majority's. A fence
 // record stores why the disk must not be used again (see Core.fenceAndExit).
-func isOutvoted(own raft.HighWaterMark) bool { return own.Boot == 0 && own.Match > 0 }
+func isDiverged(own raft.HighWaterMark) bool { return own.Boot == 0 && own.Match > 0 }
 
-// checkOutvotedBefore returns an error if an earlier run recorded in the WAL's superblock that this member's state
+// checkDivergedBefore returns an error if an earlier run recorded in the WAL's superblock that this member's state
 // diverged from the majority's. It is called when the WAL can't be opened, and the divergence is then reported
 // instead of the WAL's error. Fetching intact entries from a peer would repair the WAL but not the state, and this
 // member's snapshots must not be used to repair a peer.
-func checkOutvotedBefore(cfg *Config) error {
+func checkDivergedBefore(cfg *Config) error {
 	for _, p := range wal.Remembered(cfg.FS, cfg.logDir()) {
-		if p.ID == cfg.Member && isOutvoted(p) {
+		if p.ID == cfg.Member && isDiverged(p) {
 			return divergedError(cfg, p.Match)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // outvote gives a member the verdict that its state is wrong.
 func (m *member) outvote() {
-	m.queue = append(m.queue, OutvotedEvent{At: raft.EntryID{Index: 1, Term: 1}})
+	m.queue = append(m.queue, DivergedEvent{At: raft.EntryID{Index: 1, Term: 1}})
 	m.c.settle()
 }
 

@@ -28,7 +28,7 @@ type (
 		snapshotpolicy.Compacted
 		Stats wal.Stats
 	}
-	// walFullEvent (log → core) reports, about once per second, that the disk has no room for another segment. Refusing
+	// walFullEvent (log → core) reports, about once per second, that the disk has no space for another segment. Refusing
 	// is true if the WAL's reserve is running out too.
 	walFullEvent struct {
 		Use      snapshotpolicy.WALUse
@@ -49,10 +49,10 @@ type (
 		Snapshot raft.EntryID
 		To       raft.Index
 	}
-	// peerMarksEvent (core → log) asks to save Peers in the WAL's superblock. Each mark is the most advanced state
+	// highWaterMarksEvent (core → log) asks to save Peers in the WAL's superblock. Each mark is the most advanced state
 	// that this member has seen of a peer, and serves to detect a rollback of that peer's disk. If Fenced is set, the
 	// process exits with that error once the superblock is written.
-	peerMarksEvent struct {
+	highWaterMarksEvent struct {
 		Peers  []raft.HighWaterMark
 		Fenced error
 	}
@@ -63,7 +63,7 @@ type (
 		Err     error
 		Unheard bool
 	}
-	// marksTakenEvent (log → core) acknowledges a peerMarksEvent, so that the core may send the next.
+	// marksTakenEvent (log → core) acknowledges a highWaterMarksEvent, so that the core may send the next.
 	marksTakenEvent struct{}
 	// diskLowEvent (log → core) reports whether the disk is full and the WAL's preallocated reserve is running out.
 	diskLowEvent struct{ Low bool }
@@ -165,10 +165,10 @@ func (PeerConnectedEvent) actor() ActorID   { return ToCore }
 func (PeerReportEvent) actor() ActorID      { return ToCore }
 func (PeerRefusedEvent) actor() ActorID     { return ToCore }
 func (OtherDiskEvent) actor() ActorID       { return ToCore }
-func (OutvotedEvent) actor() ActorID        { return ToCore }
+func (DivergedEvent) actor() ActorID        { return ToCore }
 func (e JobDoneEvent) actor() ActorID       { return e.Job.Owner }
 func (DiskSpaceEvent) actor() ActorID       { return ToCore }
-func (NoRoomEvent) actor() ActorID          { return ToCore }
+func (LowSpaceEvent) actor() ActorID        { return ToCore }
 func (walFullEvent) actor() ActorID         { return ToCore }
 func (reclaimedEvent) actor() ActorID       { return ToCore }
 func (reclaimEvent) actor() ActorID         { return ToLog }
@@ -177,7 +177,7 @@ func (sparesEvent) actor() ActorID          { return ToLog }
 func (retireEvent) actor() ActorID          { return ToLog }
 func (CopiesEvent) actor() ActorID          { return ToLog }
 func (compactedEvent) actor() ActorID       { return ToCore }
-func (peerMarksEvent) actor() ActorID       { return ToLog }
+func (highWaterMarksEvent) actor() ActorID  { return ToLog }
 func (copiedEvent) actor() ActorID          { return ToLog }
 func (damagedEvent) actor() ActorID         { return ToCore }
 func (marksTakenEvent) actor() ActorID      { return ToCore }

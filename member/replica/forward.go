@@ -74,7 +74,7 @@ func (c *Core) forwarded(from raft.NodeID, f *forwardBatch, out *Output) {
 			c.refuse(id, replyTooMany)
 		case it.kind == Write:
 			c.queueForeign(state.Encoded{ID: id, Caller: it.caller, Body: it.body})
-		case c.outvoted.at != 0 && it.kind != ChangeMember:
+		case c.diverged.at != 0 && it.kind != ChangeMember:
 			// The follower repeats the lease request at the next leader. After a refusal, it would repeat the request here.
 		default:
 			r := &Request{

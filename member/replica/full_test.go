@@ -22,7 +22,7 @@ func (m *member) fill(prefix string) (acknowledged int, err error) {
 	return 0, nil
 }
 
-// A full disk stops writes with etcd's error while there is still room for what
+// A full disk stops writes with etcd's error while there is still space for what
 // helps; reads go on; when there is space again so do writes. Nothing that was
 // acknowledged is lost, and the member never stops by itself.
 func TestDiskFull(t *testing.T) {
@@ -112,7 +112,7 @@ func TestDiskFullWriteWaits(t *testing.T) {
 	}
 }
 
-// A snapshot that finds no room is given up and tried again later.
+// A snapshot that finds no space is given up and tried again later.
 func TestSnapshotWithoutSpace(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = 32<<10, 10 })
 	m := c.leader()

@@ -41,8 +41,8 @@ const (
 	HandOverFull
 	// HandOverSlow means that the leader is still writing entries that other members made durable long ago.
 	HandOverSlow
-	// HandOverOutvoted means that the leader's state differs from the majority's.
-	HandOverOutvoted
+	// HandOverDiverged means that the leader's state differs from the majority's.
+	HandOverDiverged
 )
 
 // String returns a short description of the reason.
@@ -136,8 +136,8 @@ func (h *handOver) reason(c *Core) HandOverReason {
 	election := uint64(c.cfg.ElectionTicks)
 	switch {
 	case !c.node.PeersHaveQuorum():
-	case c.outvoted.at != 0:
-		return HandOverOutvoted
+	case c.diverged.at != 0:
+		return HandOverDiverged
 	case c.log.low:
 		return HandOverFull
 	case h.late != 0 && c.now-h.lateSince >= max(election/2, 1)+slowerBy*h.pace.ticks(c.now) && (c.now-h.ledSince >= handOverPause*election || c.blockedByOwnDisk()):

@@ -26,7 +26,7 @@ func (c *cluster) leadersWithin(ticks int) (changes int) {
 	return changes
 }
 
-// A full leader hands over to a member with room; its clients don't notice.
+// A full leader hands over to a member with space; its clients don't notice.
 func TestFullLeaderHandsOver(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	l := c.leader()
@@ -54,7 +54,7 @@ func TestFullLeaderHandsOver(t *testing.T) {
 	c.checkEqual()
 }
 
-// Where full disks leave no quorum with room, nobody takes data, whoever leads, and
+// Where full disks leave no quorum with space, nobody takes data, whoever leads, and
 // the leadership stays where it is. Deletes and compactions go on.
 func TestNoQuorumWithRoom(t *testing.T) {
 	for _, full := range []int{2, 3} {
@@ -92,7 +92,7 @@ func TestNoQuorumWithRoom(t *testing.T) {
 	}
 }
 
-// Disks that are full and have room by turns don't keep the leadership moving.
+// Disks that are full and have space by turns don't keep the leadership moving.
 func TestRoomComesAndGoes(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	changes := 0

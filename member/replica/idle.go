@@ -41,7 +41,7 @@ func (c *Core) idleTicks() int {
 	w := &c.writes
 	requests := len(w.own) + len(w.later) + len(w.foreign) + len(w.internal) + len(w.reconfigure) +
 		len(c.reads.waiting) + len(c.leaseRequests.order) + len(c.transfers) + c.admission.Waiting()
-	if requests > 0 || c.log.low || len(c.joining) > 0 || c.outvoted.at != 0 {
+	if requests > 0 || c.log.low || len(c.joining) > 0 || c.diverged.at != 0 {
 		return 0
 	}
 	if c.role == raft.Leader && c.space.noQuorum != c.node.QuorumLacksSpace() {

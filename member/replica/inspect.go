@@ -149,7 +149,7 @@ func QueuedIn(events []Event) (q Queued) {
 			q.Writes++
 		case loadEvent:
 			q.Loads++
-		case peerMarksEvent:
+		case highWaterMarksEvent:
 			q.Marks++
 		case applyEvent:
 			for i := range ev.Entries {
@@ -168,7 +168,7 @@ func QueuedIn(events []Event) (q Queued) {
 					q.Reads++
 				}
 			}
-		case FrameEvent, SubmitEvent, renewingEvent, DiskSpaceEvent, NoRoomEvent, CopiesEvent, ReadLocalEvent, WatchOpenEvent, WatchCreateEvent, WatchCancelEvent, WatchProgressEvent, WatchGrantEvent, WatchFinishEvent, WatchCloseEvent:
+		case FrameEvent, SubmitEvent, renewingEvent, DiskSpaceEvent, LowSpaceEvent, CopiesEvent, ReadLocalEvent, WatchOpenEvent, WatchCreateEvent, WatchCancelEvent, WatchProgressEvent, WatchGrantEvent, WatchFinishEvent, WatchCloseEvent:
 			q.Outside++
 		default:
 			q.Others++

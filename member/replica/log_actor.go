@@ -63,7 +63,7 @@ func (l *Log) Step(ev Event, out *Output) {
 		l.wal.ResumeGrowing()
 	case promiseEvent:
 		l.promise(ev.Hard)
-	case peerMarksEvent:
+	case highWaterMarksEvent:
 		l.saveHighWaterMarks(ev)
 		out.Events = append(out.Events, marksTakenEvent{})
 	case copiedEvent:

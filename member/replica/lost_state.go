@@ -32,7 +32,7 @@ func checkNotFenced(cfg *Config, rec *wal.Recovered) error {
 	for _, p := range rec.Peers {
 		switch {
 		case p.ID != cfg.Member:
-		case isOutvoted(p):
+		case isDiverged(p):
 			return divergedError(cfg, p.Match)
 		case p.Boot == 0:
 			return otherDiskError(cfg)
@@ -71,10 +71,10 @@ func (c *Core) fenceAndExit(own raft.HighWaterMark, err error, out *Output) {
 	c.fencing = true
 	list, _, _ := c.node.HighWaterMarks()
 	own.ID = c.cfg.Member
-	out.Events = append(out.Events, peerMarksEvent{Peers: append([]raft.HighWaterMark{own}, list...), Fenced: err})
+	out.Events = append(out.Events, highWaterMarksEvent{Peers: append([]raft.HighWaterMark{own}, list...), Fenced: err})
 }
 
-// savedMarks tracks which version of the peer marks the core has sent to the log actor for saving. A peer mark
+// savedMarks tracks which version of the high-water marks the core has sent to the log actor for saving. A high-water mark
 // ([raft.HighWaterMark]) is the most advanced state that this member has seen of a peer.
 type savedMarks struct {
 	urgentChanges, changes uint64
@@ -92,7 +92,7 @@ func (c *Core) flushMarks(out *Output) {
 	}
 	list, _, _ := c.node.HighWaterMarks()
 	c.marks = savedMarks{urgentChanges: urgentChanges, changes: changes, due: c.now + uint64(max(1_000_000/c.cfg.TickMicros, 1)), inFlight: true}
-	out.Events = append(out.Events, peerMarksEvent{Peers: list})
+	out.Events = append(out.Events, highWaterMarksEvent{Peers: list})
 }
 
 // fenced marks this member's disk as unusable and exits. It is called when a peer has proved that the disk was rolled
@@ -104,7 +104,7 @@ func (c *Core) fenced(f *raft.FenceNotice, out *Output) {
 // saveHighWaterMarks schedules a superblock write with the most advanced state that this member has seen of each peer. If
 // ev.Fenced is set, the list includes a record that marks this disk as unusable (see Core.fenceAndExit). Later
 // updates are then ignored, and the process exits once the record is durable.
-func (l *Log) saveHighWaterMarks(ev peerMarksEvent) {
+func (l *Log) saveHighWaterMarks(ev highWaterMarksEvent) {
 	if l.fenced != nil {
 		return
 	}

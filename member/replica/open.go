@@ -90,7 +90,7 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 		}
 	}
 	if err != nil {
-		reason := cmp.Or(checkOutvotedBefore(cfg), err)
+		reason := cmp.Or(checkDivergedBefore(cfg), err)
 		if errors.Is(err, wal.ErrFailed) {
 			reason = err // after ErrDiverged the process would continue, and could repeat a sync that has failed
 		}

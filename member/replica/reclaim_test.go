@@ -201,7 +201,7 @@ func TestRecoversAfterPartialDeletion(t *testing.T) {
 	}
 }
 
-// tight returns a sole member that refuses writes. It has two snapshots, and no room for a third. It ignores the full
+// tight returns a sole member that refuses writes. It has two snapshots, and no space for a third. It ignores the full
 // disk until its filter is removed.
 func tight(t *testing.T) *meteredMember {
 	m := newMetered(t, 1, 0, func(cfg *Config) { cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = 256<<10, 0 })
@@ -226,7 +226,7 @@ func TestSecondCopyIsGivenUpAndRestored(t *testing.T) {
 	if len(m.snapshots()) != 1 || !m.r.Core.SecondCopyMissing() {
 		t.Fatalf("snapshots %v, reported: %t", m.snapshots(), m.r.Core.SecondCopyMissing())
 	}
-	// While the snapshot is slow, the WAL must not take its room.
+	// While the snapshot is slow, the WAL must not take its space.
 	m.c.tick(20)
 	m.putUntilRefused(oneKey)
 	m.still = nil
@@ -439,7 +439,7 @@ func TestStartDeletesLeftovers(t *testing.T) {
 }
 
 // A member that has restarted on a full disk has only a small segment. That segment must accept a deletion, and leave
-// room for the snapshot.
+// space for the snapshot.
 func TestRestartOnFullDiskLeavesRoom(t *testing.T) {
 	const segment = 8 << 20
 	m := newMetered(t, 1, 0, func(cfg *Config) { cfg.SegmentBytes, cfg.SnapshotLogBytesMin = segment, 1<<30 })
@@ -454,7 +454,7 @@ func TestRestartOnFullDiskLeavesRoom(t *testing.T) {
 	m.awaitPut("a", "1")
 }
 
-// A follower makes room for the leader's snapshot, which is larger than its own.
+// A follower makes space for the leader's snapshot, which is larger than its own.
 func TestRoomForLeadersSnapshot(t *testing.T) {
 	m := newMetered(t, 3, 0, func(cfg *Config) { cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = 256<<10, 0 })
 	m.grow(100 << 10)
@@ -473,7 +473,7 @@ func TestRoomForLeadersSnapshot(t *testing.T) {
 	f.fs.SetSpace(f.fs.Used())
 	f.alter = func(ev Event) Event {
 		names, _ := f.fs.List("/data/snap")
-		if _, failed := ev.(NoRoomEvent); failed && slices.ContainsFunc(names, snapshot.IsUnfinished) {
+		if _, failed := ev.(LowSpaceEvent); failed && slices.ContainsFunc(names, snapshot.IsUnfinished) {
 			t.Errorf("files after a failed transfer: %v", names)
 		}
 		return ev
@@ -483,7 +483,7 @@ func TestRoomForLeadersSnapshot(t *testing.T) {
 	m.c.checkEqual()
 }
 
-// The older snapshot is smaller than the next, but makes enough room together with the free space.
+// The older snapshot is smaller than the next, but makes enough space together with the free space.
 func TestFreeSpaceCountsTowardRoom(t *testing.T) {
 	m := newMetered(t, 1, 0, func(cfg *Config) { cfg.SegmentBytes, cfg.SnapshotLogBytesMin = 2<<20, 1<<30 })
 	for _, size := range []int{1 << 20, 8} {
@@ -584,7 +584,7 @@ func TestRestartOnFullDiskAcceptsLoginAndTxn(t *testing.T) {
 			t.Errorf("%T: %v", body, r.Err)
 		}
 	}
-	// Such requests leave room for a plain deletion.
+	// Such requests leave space for a plain deletion.
 	for m.ask(write(txn)).Err == nil {
 	}
 	m.deleteAndCompact("new", "nex")

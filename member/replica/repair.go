@@ -31,7 +31,7 @@ func (l *Log) copies(ev CopiesEvent) error {
 // Fetching those entries from a peer would then repair the WAL.
 func onlyEntriesCorrupt(err error) bool {
 	corrupt := (*wal.CorruptError)(nil)
-	return errors.As(err, &corrupt) && corrupt.Mendable()
+	return errors.As(err, &corrupt) && corrupt.Repairable()
 }
 
 // coveredPlaces lists, for the operator, the corrupt parts of the WAL that err names. It is called after coverDamage
@@ -78,7 +78,7 @@ func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 		if err != nil || fork.Of(log).Check(dir, meta) != nil {
 			continue
 		}
-		m, err := wal.OpenMend(options)
+		m, err := wal.OpenRepair(options)
 		if err != nil {
 			return false, nil
 		}

@@ -24,7 +24,7 @@ import (
 // release, therefore needs no higher boot number than it needed before.
 
 // firstSeq returns the sequence number after which a process numbers its requests, given the process's random nonce.
-// The result has 55 bits, so it takes 8 bytes as a varint, and leaves room below leaseRequestBit.
+// The result has 55 bits, so it takes 8 bytes as a varint, and stays below leaseRequestBit.
 func firstSeq(nonce uint64) uint64 { return nonce >> 9 }
 
 // seqGap returns the distance that an overtaken process keeps from the later ID. The distance covers the requests that
@@ -106,7 +106,7 @@ func (c *Core) retry(ev retryEvent) {
 	switch r := ev.Request; {
 	case r.resent() && r.id.Seq < c.pendingFrom: // the copy has a former ID
 		c.writes.lastRetry = ev.Number
-	case !r.resent() && c.unansweredWrites() >= c.cfg.PendingMax: // other writes have taken its room since Core.renumber
+	case !r.resent() && c.unansweredWrites() >= c.cfg.PendingMax: // other writes have taken its place since Core.renumber
 		c.writes.lastRetry = ev.Number
 		c.admission.Completed(&r.turn)
 		r.Done(Reply{Err: ErrTooManyRequests})

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// followerVolume has room for 16 segments, and for a snapshot of a few keys.
+// followerVolume has space for 16 segments, and for a snapshot of a few keys.
 const followerVolume = 1<<20 + 40<<10
 
 // withFullFollower returns a leader, and a follower whose volume new keys have filled. That follower has then been sent
@@ -197,7 +197,7 @@ func (m *member) release() {
 	m.c.settle()
 }
 
-// A crash before the reset leaves an unused snapshot, which must not keep the room of the next snapshot.
+// A crash before the reset leaves an unused snapshot, which must not keep the space of the next snapshot.
 func TestUnusedSnapshotYieldsItsRoom(t *testing.T) {
 	m, f := withFullFollower(t, 40, false)
 	m.deleteAndCompact(newKey(5), "nex")
@@ -224,7 +224,7 @@ func TestSnapshotOfOvertakenCompactionStays(t *testing.T) {
 		t.Fatalf("want a compaction's result and a reset, got %v", f.held)
 	}
 	f.step(f.held[0])
-	f.queue = append(f.queue, stuckEvent{}, NoRoomEvent{MissingBytes: 1}) // the reset waits for space
+	f.queue = append(f.queue, stuckEvent{}, LowSpaceEvent{MissingBytes: 1}) // the reset waits for space
 	m.c.settle()
 	f.restart()
 	m.awaitStored(f, 150)

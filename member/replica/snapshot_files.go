@@ -81,7 +81,7 @@ func (r *Replica) OpenSnapshot(last raft.EntryID) (*snapshot.Sender, error) {
 // NewestSnapshot opens the newest snapshot, for a peer that requests it directly rather than through Raft. It returns
 // [ErrDiverged] once the member's state is known to be wrong.
 func (r *Replica) NewestSnapshot() (*snapshot.Sender, error) {
-	if r.verdict.outvoted.Load() {
+	if r.verdict.diverged.Load() {
 		return nil, ErrDiverged
 	}
 	return r.dir.OpenNewestToSend()

@@ -146,7 +146,7 @@ func (c *Core) snapshotArrived(ev SnapshotArrivedEvent) {
 
 // sendSnapshot asks the driver to stream the newest snapshot to a follower.
 func (c *Core) sendSnapshot(to raft.NodeID, out *Output) {
-	if c.outvoted.at != 0 {
+	if c.diverged.at != 0 {
 		c.node.SnapshotSent(to, raft.EntryID{}, false) // the next leader sends its own snapshot
 		return
 	}

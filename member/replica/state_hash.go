@@ -10,7 +10,7 @@ import (
 // memory or a bug, and the affected member returns wrong results. Each member therefore records its
 // state hash after every entry whose index is a multiple of Config.HashEntries, and the driver
 // periodically compares the members' hashes (CompareStates). A member that differs from the majority
-// exits (OutvotedEvent), and copies a peer's state at its next start.
+// exits (DivergedEvent), and copies a peer's state at its next start.
 //
 // The hash is a sum that is updated incrementally as commands are applied, so it detects commands that
 // had different effects on different members. A bit flip in memory is detected only once a command
@@ -52,8 +52,8 @@ const (
 	StatesEqual
 	// StatesDiffer means that some member has a different state, and that no state has a majority.
 	StatesDiffer
-	// StatesOutvoted means that a majority agrees on a state that differs from this member's.
-	StatesOutvoted
+	// StatesDiverged means that a majority agrees on a state that differs from this member's.
+	StatesDiverged
 )
 
 // String returns the outcome as a word.
@@ -92,7 +92,7 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 			})
 			switch {
 			case majority && hash != mine.Hash:
-				return StatesOutvoted, mine.At
+				return StatesDiverged, mine.At
 			case majority && c == StatesUnknown:
 				return StatesEqual, mine.At
 			case majority:

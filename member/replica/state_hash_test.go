@@ -47,19 +47,19 @@ func TestCompareStates(t *testing.T) {
 		{"one is behind", voters(1, 2, 3), tell(1, 7, 8), []MemberHashes{tell(2, 7, 8), tell(3, 7)}, StatesEqual, 20},
 		{"both are behind", voters(1, 2, 3), tell(1, 7, 8), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesEqual, 10},
 		{"another is wrong", voters(1, 2, 3), tell(1, 7), []MemberHashes{tell(2, 9), tell(3, 7)}, StatesEqual, 10},
-		{"outvoted", voters(1, 2, 3), tell(1, 9), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesOutvoted, 10},
-		{"outvoted where all are", voters(1, 2, 3), tell(1, 9, 9), []MemberHashes{tell(2, 7, 8), tell(3, 7)}, StatesOutvoted, 10},
+		{"outvoted", voters(1, 2, 3), tell(1, 9), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesDiverged, 10},
+		{"outvoted where all are", voters(1, 2, 3), tell(1, 9, 9), []MemberHashes{tell(2, 7, 8), tell(3, 7)}, StatesDiverged, 10},
 		{"two of five answer", voters(1, 2, 3, 4, 5), tell(1, 9), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesDiffer, 10},
 		{"two members", voters(1, 2), tell(1, 9), []MemberHashes{tell(2, 7)}, StatesDiffer, 10},
 		{"all three differ", voters(1, 2, 3), tell(1, 9), []MemberHashes{tell(2, 7), tell(3, 8)}, StatesDiffer, 10},
 		{"they differ since", voters(1, 2, 3), tell(1, 7, 9), []MemberHashes{tell(2, 7, 8), tell(3, 7)}, StatesDiffer, 20},
 		{"learners don't count", voters(1, 2, 3, 101, 102), tell(1, 9), []MemberHashes{tell(2, 7), tell(101, 7), tell(102, 7)}, StatesDiffer, 10},
 		{"a copy doesn't decide", voters(1, 2, 3), tell(1, 9), []MemberHashes{tell(2, 7), copied(tell(3, 7))}, StatesDiffer, 10},
-		{"a copy is outvoted", voters(1, 2, 3), copied(tell(1, 9)), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesOutvoted, 10},
+		{"a copy is outvoted", voters(1, 2, 3), copied(tell(1, 9)), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesDiverged, 10},
 		{"a copy is confirmed by two", voters(1, 2, 3), copied(tell(1, 7)), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesEqual, 10},
 		{"a copy and its original", voters(1, 2, 3), copied(tell(1, 7)), []MemberHashes{tell(2, 7)}, StatesUnknown, 0},
 		{"copies, and all are equal", voters(1, 2, 3), copied(tell(1, 7)), []MemberHashes{tell(2, 7), copied(tell(3, 7))}, StatesEqual, 10},
-		{"a learner is outvoted", voters(1, 2, 3, 101), tell(101, 9), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesOutvoted, 10},
+		{"a learner is outvoted", voters(1, 2, 3, 101), tell(101, 9), []MemberHashes{tell(2, 7), tell(3, 7)}, StatesDiverged, 10},
 	} {
 		if got, where := CompareStates(tt.config, tt.own, tt.others); got != tt.want || int(where.Index) != tt.at {
 			t.Errorf("%s: %v at %v, want %v at %d", tt.name, got, where, tt.want, tt.at)
@@ -108,14 +108,14 @@ func TestMemberWithWrongStateEnds(t *testing.T) {
 			for _, o := range c.nodes {
 				want := StatesEqual
 				if o == m {
-					want = StatesOutvoted
+					want = StatesDiverged
 				}
 				got, at := o.compare()
 				if got != want {
 					t.Errorf("member %d: %v", o.id, got)
 				}
-				if got == StatesOutvoted {
-					o.queue = append(o.queue, OutvotedEvent{At: at})
+				if got == StatesDiverged {
+					o.queue = append(o.queue, DivergedEvent{At: at})
 				}
 			}
 			led := m.r.Core.role == raft.Leader

@@ -9,7 +9,7 @@ import (
 // writeQueue holds requests until they are proposed or forwarded to the leader.
 type writeQueue struct {
 	// own holds the admitted requests of this member's clients (admit.go). They wait here while there is no leader, or
-	// no room in the log. A request that has never left this member can safely be failed at any time.
+	// no space in the log. A request that has never left this member can safely be failed at any time.
 	own []*Request
 	// later holds requests that an overloaded leader refused, to be resent at the next tick.
 	later    []*Request
@@ -38,7 +38,7 @@ func (c *Core) submit(r *Request) {
 		c.transfer(r)
 		return
 	}
-	if c.outvoted.at != 0 && !r.Unawaited {
+	if c.diverged.at != 0 && !r.Unawaited {
 		r.Done(Reply{Err: ErrDiverged})
 		return
 	}
@@ -166,7 +166,7 @@ func (c *Core) propose(out *Output) {
 	for i := range commands {
 		commands[i].Term = uint64(c.term)
 	}
-	if c.outvoted.at == 0 { // the logins in a wrong state prove nothing
+	if c.diverged.at == 0 { // the logins in a wrong state prove nothing
 		c.callers.confirm(commands, c.applied, c.node.Checkpoint().End.Index+raft.Index(len(commands)))
 	}
 	entries := c.entries(commands)

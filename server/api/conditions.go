@@ -5,7 +5,7 @@ import "github.com/holdfast-db/holdfast/server/internal/condition"
 // The errors of the conditions that etcd doesn't have.
 var (
 	errDiskStalled = condition.Stranded.Err()
-	errOutvoted    = condition.Outvoted.Err()
+	errDiverged    = condition.Diverged.Err()
 	errMemoryFull  = condition.MemoryFull.Err()
 	errDraining    = condition.Draining.Err()
 )

@@ -70,7 +70,7 @@ var grpcErrors = map[error]error{
 	replica.ErrTimeoutApplied:      rpctypes.ErrGRPCTimeoutWaitAppliedIndex,
 	replica.ErrTooManyRequests:     rpctypes.ErrGRPCRequestTooManyRequests,
 	replica.ErrDiskStalled:         errDiskStalled,
-	replica.ErrDiverged:            errOutvoted,
+	replica.ErrDiverged:            errDiverged,
 	replica.ErrStopped:             condition.Stopped.Err(),
 	replica.ErrUnhealthy:           rpctypes.ErrGRPCUnhealthy,
 

@@ -23,7 +23,7 @@ func (c *contender) abandon(err error, repeatable bool) {
 	}
 	ctx := context.Background()
 	c.stop, c.stranded = c.service.backend.Stopped(), nil
-	if errors.Is(err, errDiskStalled) || errors.Is(err, errOutvoted) {
+	if errors.Is(err, errDiskStalled) || errors.Is(err, errDiverged) {
 		c.deleteUnawaited()
 	}
 	// No other member could tell a key that a stop has left from a holder's key. The deletion precedes the response,
@@ -49,7 +49,7 @@ func (c *contender) deleteUnshared(ctx context.Context) (deleted bool) {
 }
 
 // deleteUnawaited is deleteUnshared for a member that can still forward a command, but won't learn its outcome. The
-// ordinary clean-up must wait for the member's disk, or is refused because the member is outvoted. Such a member's
+// ordinary clean-up must wait for the member's disk, or is refused because the member has diverged. Such a member's
 // revisions may be wrong, so the command also compares the create revision: it deletes no key that a call has rewritten.
 func (c *contender) deleteUnawaited() {
 	if c.unclaimed == c.created {
@@ -61,7 +61,7 @@ func (c *contender) deleteUnawaited() {
 // deleteUnclaimed deletes the key unless a call has written it since revision unclaimed.
 func (c *contender) deleteUnclaimed(ctx context.Context) (deleted bool) {
 	result, err := c.write(ctx, modified(c.key, c.unclaimed), deleteOp(c.key))
-	if errors.Is(err, errOutvoted) {
+	if errors.Is(err, errDiverged) {
 		c.deleteUnawaited()
 	}
 	return err == nil && result.Txn.Succeeded

@@ -72,7 +72,7 @@ var sequenceMutants = []mutant{
 		{"member/replica/rebuild.go", " || errors.Is(err, errNoSnapshot) }", " || false && errors.Is(err, errNoSnapshot) }"},
 	}, tests: sequenceTests, run: "TestNamed/^snapshots$"},
 	{id: "148b", name: "a member waits forever for the repair of an entry that was never committed", edits: []edit{
-		{"member/recovery/repair.go", "r.mend.Overrule(committed)", "r.mend.Overrule(nil)"},
+		{"member/recovery/repair.go", "r.log.Overrule(committed)", "r.log.Overrule(nil)"},
 	}, tests: sequenceTests, run: "TestNamed/^uncommitted$"},
 	{id: "149a", name: "a peer of another history sets the vote floor", edits: []edit{
 		{"member/recovery/check_peer.go", "listed && own.newcomer()", "listed"},

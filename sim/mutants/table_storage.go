@@ -98,7 +98,7 @@ var snapshotMutants = []mutant{
 		{"member/replica/state_hash.go", "majority := isAuthoritative(", "majority := true || isAuthoritative("},
 	}, faults: "spoilt-state"},
 	{id: "85b", name: "a member whose state differs from the majority's continues", edits: []edit{
-		{"member/replica/diverged_state.go", "	if c.outvoted.at == 0 {\n", "	if false {\n"},
+		{"member/replica/diverged_state.go", "	if c.diverged.at == 0 {\n", "	if false {\n"},
 	}, faults: "spoilt-state"},
 	{id: "85e", name: "any single member, not a majority, outvotes a differing state", edits: []edit{
 		{"member/replica/state_hash.go", "case majority && hash != mine.Hash:", "case hash != mine.Hash:"},
@@ -108,7 +108,7 @@ var snapshotMutants = []mutant{
 		{"member/replica/state_hash.go", "have(id, false)", "have(id, true)"},
 	}},
 	{id: "85d", name: "an outvoted member with a damaged log repairs the log and serves its snapshots", tests: "./member/replica", run: "TestMemberWithWrongStateEnds", edits: []edit{
-		{"member/replica/open.go", "cmp.Or(checkOutvotedBefore(cfg), err)", "cmp.Or(err, checkOutvotedBefore(cfg))"},
+		{"member/replica/open.go", "cmp.Or(checkDivergedBefore(cfg), err)", "cmp.Or(err, checkDivergedBefore(cfg))"},
 	}},
 	{id: "52", name: "a snapshot's state is one entry behind its index", edits: []edit{
 		{"member/state/export.go", "binary.AppendUvarint(append(b, exportVersion), e.view.applied)", "binary.AppendUvarint(append(b, exportVersion), e.view.applied-1)"},

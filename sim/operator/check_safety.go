@@ -214,7 +214,7 @@ func (w *world) checkHashVotes() {
 			}
 		}
 		config := p.Replica.Core.Status().Config.Config
-		if outcome, at := replica.CompareStates(&config, hashes(p), others); outcome == replica.StatesOutvoted {
+		if outcome, at := replica.CompareStates(&config, hashes(p), others); outcome == replica.StatesDiverged {
 			w.fail(merged, "%v is outvoted by state hash at %v", p, at)
 		}
 	}

@@ -106,7 +106,7 @@ func TestConfirmation(t *testing.T) {
 	}
 }
 
-// A claim must reach every voter's peer marks before the process can vote or acknowledge anywhere.
+// A claim must reach every voter's high-water marks before the process can vote or acknowledge anywhere.
 func TestClaimAdmitsOnlyAnnounce(t *testing.T) {
 	table := tableOf("http", Config{})
 	c := open(table, &Conn{Peer: hello(2, ""), Duplex: true})

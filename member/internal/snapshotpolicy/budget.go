@@ -51,7 +51,7 @@ func (p *Policy) budget() diskBudget {
 	return diskBudget{interval: interval, segments: max(segments, 2*interval+1), files: files}
 }
 
-// cramped reports whether the disk has no room for the usual interval between snapshots.
+// cramped reports whether the disk has no space for the usual interval between snapshots.
 func (p *Policy) cramped() bool {
 	return p.diskBytes > 0 && int64(p.budget().interval)*p.cfg.SegmentBytes < p.intervalMin()
 }
@@ -75,8 +75,8 @@ func (p *Policy) HoldsWrite(m *Member) bool {
 	return segments > max(2*p.budget().interval-1, 2)
 }
 
-// sparesRoom returns the number of spare segments that leave room for the next snapshot.
-func (p *Policy) sparesRoom() int {
+// sparesSpace returns the number of spare segments that leave space for the next snapshot.
+func (p *Policy) sparesSpace() int {
 	used := p.use.All
 	if p.ready != nil {
 		used = p.use.Recent // a compaction is about to release the others

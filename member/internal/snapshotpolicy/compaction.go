@@ -14,7 +14,7 @@ import (
 //   - entries in the last Keep bytes of the log, and
 //   - entries from the index CatchUp on that are in the last CatchUpBytes bytes of the log.
 //
-// room limits all entries before Oldest. [Compaction.FirstKept] combines these rules.
+// space limits all entries before Oldest. [Compaction.FirstKept] combines these rules.
 type Compaction struct {
 	Meta, Oldest       raft.SnapshotMeta
 	First, CatchUp     raft.Index
@@ -77,7 +77,7 @@ func (p *Policy) Compacted(done Compacted) Orders {
 		p.damage.unreadable = p.damage.unreadable && done.Meta.Last == p.newest.Last
 		p.replaceOlder(done.Single)
 		p.adopt(done.Meta, p.ready.bytes, done.Retained)
-		p.newestStateBytes = p.begunStateBytes
+		p.newestStateBytes = p.pendingStateBytes
 	}
 	return Orders{Healed: p.heal(done.First)}
 }
@@ -91,7 +91,7 @@ func (p *Policy) keepFrom(m *Member) raft.Index {
 	first := p.newest.Last.Index + 1 // p.newest is about to become the older snapshot
 	last := p.ready.meta.Last.Index
 	p.outgoing = slices.DeleteFunc(p.outgoing, func(h outgoingSnapshot) bool { return h.until != 0 && h.until <= m.Now })
-	outgrown := p.retained.Total+m.SinceSnapshot > max(p.walRoom(), outgoingCompactionsMax*p.intervalMin())
+	outgrown := p.retained.Total+m.SinceSnapshot > max(p.walSpace(), outgoingCompactionsMax*p.intervalMin())
 	for i := range p.outgoing {
 		h := &p.outgoing[i]
 		h.deferred = h.deferred || p.bulkDeadline != 0 || p.deferral() > p.intervalMin()
@@ -124,7 +124,7 @@ func (p *Policy) catchUp(m *Member) (first raft.Index, bytes int64) {
 
 // retention limits the entries that a compaction keeps although the member itself no longer needs them.
 type retention struct {
-	// segments bounds the log, with room for another interval.
+	// segments bounds the log, with space for another interval.
 	segments int
 	// followers lists the next entries of particular followers. For one of those the log may keep followerSegments, which
 	// makes the next snapshot due sooner.

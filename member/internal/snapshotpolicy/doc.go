@@ -6,13 +6,13 @@
 //
 // A snapshot bounds the WAL, and with it the time of a restart. By default, the interval between two snapshots is 256 MiB
 // of WAL or the size of the last snapshot's compressed file, whichever is larger. For example, a busy member with a file of
-// 100 MiB takes a snapshot after every 256 MiB of WAL. With a file of 1 GiB it waits for 1 GiB of WAL. Without room for
+// 100 MiB takes a snapshot after every 256 MiB of WAL. With a file of 1 GiB it waits for 1 GiB of WAL. Without space for
 // that WAL, on the disk or in Config.DiskBudgetBytes, the interval shrinks to a quarter of the file's size, or to 256 MiB if
 // that is larger.
 //
 // The load is light after 10 s in which the WAL has grown by at most 1 MiB. A snapshot is then due after 8 MiB of WAL, or
 // after 1/32 of the file's size if that is larger. A further LightLoad snapshot also waits for 10 s per MiB of the file, and
-// for WAL of twice the file's size if the disk has room. With a file of 20 MiB, those are 200 s and 40 MiB.
+// for WAL of twice the file's size if the disk has space. With a file of 20 MiB, those are 200 s and 40 MiB.
 //
 // [Policy.Due] in due.go is the whole decision, and returns one of these reasons:
 //
@@ -20,7 +20,7 @@
 //	Repair           the disk is corrupt, and the state in memory can replace the data  damage.go
 //	Interval         the WAL or the changes since the last snapshot reach the interval  schedule.go
 //	SlowReplay       a short WAL would take as long to replay as a full interval        schedule.go
-//	ShrunkDisk       the WAL of the last long interval no longer has room               schedule.go
+//	ShrunkDisk       the WAL of the last long interval no longer has space               schedule.go
 //	LightLoad        the load is light, and enough WAL has accumulated (see above)      schedule.go
 //	FullDisk         the WAL can't grow, and a snapshot would free space                reclaim.go
 //	OverBudget       the WAL exceeds its share of a small disk                          budget.go
@@ -44,7 +44,7 @@
 //  1. [Policy.Begin]: the apply actor creates a view of the state.
 //  2. [Policy.Written]: a job has written a temporary file, synced it, renamed it and synced the directory.
 //  3. [Policy.Compact]: once the snapshot's last entry is also durable in the local WAL, the WAL is compacted: the
-//     superblock records the new start, and then the obsolete segments are recycled. If the WAL has no room to
+//     superblock records the new start, and then the obsolete segments are recycled. If the WAL has no space to
 //     reach that entry, the snapshot replaces the WAL instead (skip_ahead.go).
 //
 // A member keeps two snapshots, and the WAL from the older snapshot on, so that recovery survives the corruption of
@@ -53,7 +53,7 @@
 //
 // # Two measures of disk space
 //
-// The interval can move in both directions, and each direction has its own formula. Policy.walRoom is pessimistic: it
+// The interval can move in both directions, and each direction has its own formula. Policy.walSpace is pessimistic: it
 // lengthens the interval only into space that remains if the state grows to its quota and other programs take half of the
 // disk. Policy.budget is optimistic: it shortens the interval only if today's files wouldn't fit otherwise.
 package snapshotpolicy

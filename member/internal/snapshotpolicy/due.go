@@ -39,7 +39,7 @@ func (p *Policy) Due(m *Member) Reason {
 	case p.dueEarly(m):
 		return LightLoad
 
-	// These snapshots make room on this member's disk, or on a follower's.
+	// These snapshots make space on this member's disk, or on a follower's.
 	case m.Stuck && !p.canAdvance(m):
 		return NotDue
 	case p.reserved || p.full && p.canShrink(m):

@@ -19,9 +19,9 @@ type Policy struct {
 	newest raft.SnapshotMeta
 	bytes  int64 // size of newest
 	// olderBytes is the size of the snapshots before newest. newestStateBytes is the size of the state in newest, and
-	// begunStateBytes that in the snapshot that was begun last, both as the quota counts them.
-	olderBytes, newestStateBytes, begunStateBytes int64
-	damage                                        snapshotDamage
+	// pendingStateBytes that in the snapshot that was begun last, both as the quota counts them.
+	olderBytes, newestStateBytes, pendingStateBytes int64
+	damage                                          snapshotDamage
 	// recoveredFrom is the index of the snapshot that the WAL named as its base at startup, normally the older of the
 	// two retained snapshots. It exceeds newest's index only if both of those snapshots were corrupt, so that
 	// recovery started from an even earlier state.
@@ -93,7 +93,7 @@ func (p *Policy) DiskSpace(bytes int64) Orders {
 	return Orders{Spares: p.adjustSpares()}
 }
 
-// Appended reports a completed WAL write, and whether the disk still has no room for another segment.
+// Appended reports a completed WAL write, and whether the disk still has no space for another segment.
 func (p *Policy) Appended(use WALUse, full bool) {
 	p.use = use
 	p.full = p.full && full
@@ -124,10 +124,10 @@ func (p *Policy) Begin(m *Member, why Reason) Orders {
 		p.calmSnapshot = m.moment()
 	}
 	p.writing = true
-	p.begunStateBytes = p.state.Bytes
+	p.pendingStateBytes = p.state.Bytes
 	p.starvation.wanted = false
 	orders := Orders{Snapshot: true, Urgent: p.full || p.reserved || p.cramped() || p.HoldsWrite(m)}
-	if p.sparesRoom() < cmp.Or(p.spares, wal.SparesDefault) {
+	if p.sparesSpace() < cmp.Or(p.spares, wal.SparesDefault) {
 		orders.Spares = p.adjustSpares()
 	}
 	return orders
@@ -153,7 +153,7 @@ func (p *Policy) Written(m *Member, meta raft.SnapshotMeta, bytes int64) Orders 
 	return Orders{}
 }
 
-// NoSpace reports that a snapshot has found no room after the given bytes. The member continues without the snapshot,
+// NoSpace reports that a snapshot has found no space after the given bytes. The member continues without the snapshot,
 // and retries later.
 func (p *Policy) NoSpace(m *Member, written int64) Orders {
 	p.writing = false

@@ -49,7 +49,7 @@ type shortage struct {
 	reservedUntil uint64
 	// single is true if the disk has no older snapshot to fall back to. gaveUp is true if step 3 is the cause.
 	single, gaveUp bool
-	// incomingFailed is true if a leader's snapshot has found no room since the last installation.
+	// incomingFailed is true if a leader's snapshot has found no space since the last installation.
 	incomingFailed bool
 	// diskBytesMax is the highest argument of DiskSpace since the start.
 	diskBytesMax int64
@@ -62,7 +62,7 @@ type snapshotFailures struct {
 	// The situation at the last failure.
 	at                    moment
 	stateBytes, diskBytes int64
-	written               int64 // the part of the snapshot that found room
+	written               int64 // the part of the snapshot that found space
 }
 
 // retryDoublingsMax limits the delay between futile snapshots to about five minutes, by default.
@@ -127,12 +127,12 @@ func (p *Policy) WALFull(m *Member, use WALUse, refusing bool) Orders {
 	return p.reclaim(m, ask)
 }
 
-// WALHasRoom reports that the WAL's reserve has recovered.
-func (p *Policy) WALHasRoom() { p.full = false }
+// WALHasSpace reports that the WAL's reserve has recovered.
+func (p *Policy) WALHasSpace() { p.full = false }
 
-// NoRoomToReceive orders step 2 or 3 for a leader's snapshot, of which missingBytes have found no room. The first failure
+// NoSpaceToReceive orders step 2 or 3 for a leader's snapshot, of which missingBytes have found no space. The first failure
 // has deleted the remains of other transfers, which may suffice.
-func (p *Policy) NoRoomToReceive(m *Member, missingBytes int64) Orders {
+func (p *Policy) NoSpaceToReceive(m *Member, missingBytes int64) Orders {
 	again := p.incomingFailed
 	p.incomingFailed = true
 	if p.changing(m) {

@@ -15,7 +15,7 @@ import (
 //	      ├──────── T ────────────┼────────── T ────────────┼──── up to half the quota ────┤
 //
 // The interval is at least intervalMin, unless the disk is too small (budget.go). A snapshot is deferred until T = S
-// only while Config.DiskBudgetBytes and the disk itself have room for that much WAL (see walRoom). A load of bulk values can defer a snapshot
+// only while Config.DiskBudgetBytes and the disk itself have space for that much WAL (see walSpace). A load of bulk values can defer a snapshot
 // for another minute (see awaitsBulkLoad).
 
 // schedule is the state for deciding when a snapshot is due and how many spare segments the WAL keeps.
@@ -42,16 +42,16 @@ type schedule struct {
 }
 
 // intervalReached reports whether the WAL or the changes since the last snapshot have reached both the shortest interval
-// and the deferral for which the disk has room.
+// and the deferral for which the disk has space.
 func (p *Policy) intervalReached(m *Member) bool {
 	shortest := p.state.ManyChanges || m.SinceSnapshot >= p.intervalMin()
 	return shortest && max(m.SinceSnapshot, p.state.Changes) >= p.deferral()
 }
 
-// retainsTooMuch reports whether the long WAL that a deferral has left behind no longer has room, for example because
+// retainsTooMuch reports whether the long WAL that a deferral has left behind no longer has space, for example because
 // another program has taken the space. A snapshot releases that WAL, and must be taken while it still fits.
 func (p *Policy) retainsTooMuch() bool {
-	return p.diskBytes > 0 && p.retained.AfterOlder > max(p.walRoom(), p.intervalMin()*3/2)
+	return p.diskBytes > 0 && p.retained.AfterOlder > max(p.walSpace(), p.intervalMin()*3/2)
 }
 
 // bulkDeferralSeconds limits how long bulk values defer a snapshot. Meanwhile the WAL is the member's only copy of those
@@ -76,7 +76,7 @@ func (p *Policy) awaitsBulkLoad(m *Member) bool {
 //   - no peer could repair a corrupt WAL, so that the member needs the second copy,
 //   - the operator has set the interval,
 //   - the other writes alone reach intervalMin,
-//   - there is no room for a longer interval, or
+//   - there is no space for a longer interval, or
 //   - the whole WAL, which a restart checks, has outgrown the state.
 func (p *Policy) onlyCopiesWAL(m *Member) bool {
 	bytes := m.SinceSnapshot
@@ -123,10 +123,10 @@ func (p *Policy) deferral() int64 {
 	return min(cmp.Or(p.cfg.SnapshotLogBytes, min(p.bytes, p.state.Bytes)), p.intervalMax())
 }
 
-// intervalMax returns the most bytes of WAL between two snapshots for which there is room. One such interval must fit
-// in walRoom alongside the entries retained now, and two must fit after the next snapshot.
+// intervalMax returns the most bytes of WAL between two snapshots for which there is space. One such interval must fit
+// in walSpace alongside the entries retained now, and two must fit after the next snapshot.
 func (p *Policy) intervalMax() int64 {
-	room := p.walRoom()
+	room := p.walSpace()
 	return min(room/2, room-p.retained.Total)
 }
 
@@ -134,9 +134,9 @@ func (p *Policy) intervalMax() int64 {
 // segments, the preallocated segment, and the spares that are always kept.
 const segmentsOverhead = 4 + wal.SparesDefault
 
-// walRoom returns the disk space available for WAL entries, which must suffice for two snapshot intervals. It returns 0
+// walSpace returns the disk space available for WAL entries, which must suffice for two snapshot intervals. It returns 0
 // if the disk's size is unknown, or if the last snapshot failed for lack of space.
-func (p *Policy) walRoom() int64 {
+func (p *Policy) walSpace() int64 {
 	if p.noSpace {
 		return 0
 	}
@@ -191,7 +191,7 @@ func (p *Policy) adjustSpares() int {
 	}
 	interval = min(interval, p.intervalMax())
 	spares := max(int((interval+interval/8)/p.cfg.SegmentBytes)+2, wal.SparesDefault)
-	spares = min(spares, p.sparesRoom())
+	spares = min(spares, p.sparesSpace())
 	if spares == cmp.Or(p.spares, wal.SparesDefault) {
 		return 0
 	}

@@ -35,7 +35,7 @@ func (p *Policy) Skipped() {
 	}
 	p.olderBytes += p.bytes
 	p.adopt(p.ready.meta, p.ready.bytes, Retained{})
-	p.newestStateBytes = p.begunStateBytes
+	p.newestStateBytes = p.pendingStateBytes
 	p.skipped = p.newest.Last
 }
 

@@ -10,7 +10,7 @@ import (
 // A follower whose disk is full is *starved* once it can't keep more entries in memory. It would never receive a later
 // deletion, and the data that it has may not fit its disk. The leader therefore sends a starved follower a snapshot, even if
 // the log still has the follower's entries. The leader repeats the attempt for as long as the follower is starved, because
-// the follower makes room step by step (reclaim.go). An attempt ends at the first bytes that don't fit, and the follower
+// the follower makes space step by step (reclaim.go). An attempt ends at the first bytes that don't fit, and the follower
 // declines attempts that are unlikely to get further (server/internal/driver/snapshot_retries.go).
 
 // starvation is the leader's state for finding starved followers.

@@ -14,7 +14,7 @@ type Status struct {
 	Unreadable bool
 	// Outgoing lists the snapshots after which entries are kept for a follower.
 	Outgoing []raft.EntryID
-	// Use is the length of the log, and SegmentFiles the number of segments for which the disk has room.
+	// Use is the length of the log, and SegmentFiles the number of segments for which the disk has space.
 	Use          WALUse
 	SegmentFiles int
 }

@@ -69,12 +69,12 @@ func TestThresholds(t *testing.T) {
 	voter.Committed.Config.Members = []raft.Member{{ID: 1, Incarnation: 7, Voter: true}}
 	voter.Config = voter.Committed
 	for want, m := range map[Set]Measurements{
-		0:                 {Applied: 1, LeaderlessMS: 2000, WALWriteMS: 999, RefusedSnapshot: 1},
-		CatchingUp:        {Applied: 0},
-		ElectionOverdue:   {Applied: 1, LeaderlessMS: 2001},
-		SlowDisk:          {Applied: 1, WALWriteMS: 1000},
-		NoRoomForSnapshot: {Applied: 1, RefusedSnapshot: 2},
-		MemoryFull:        {Applied: 1, MemoryFull: true},
+		0:                  {Applied: 1, LeaderlessMS: 2000, WALWriteMS: 999, RefusedSnapshot: 1},
+		CatchingUp:         {Applied: 0},
+		ElectionOverdue:    {Applied: 1, LeaderlessMS: 2001},
+		SlowDisk:           {Applied: 1, WALWriteMS: 1000},
+		NoSpaceForSnapshot: {Applied: 1, RefusedSnapshot: 2},
+		MemoryFull:         {Applied: 1, MemoryFull: true},
 	} {
 		m.Raft, m.ElectionMS = voter, 1000
 		if got := m.Add(0); got != want {

@@ -37,7 +37,7 @@
 //
 // A published condition may be a few milliseconds old. The fast path therefore never refuses a request: it only leaves
 // the request to the slow path ([Set.Diverts]). There, package api confirms an alarm or a lack of memory with a
-// linearizable read. The deterministic core makes its own refusals (outvoted, then full, then stranded), and the state
+// linearizable read. The deterministic core makes its own refusals (diverged, then full, then stranded), and the state
 // machine checks the alarms again. Package api translates those refusals into the table's errors.
 //
 // # Adding a condition

@@ -32,7 +32,7 @@ func (m Measurements) Add(published Set) Set {
 		If(!m.Raft.Votes(), NoVote) |
 		If(m.Applied+behindMin < uint64(m.Raft.Commit), CatchingUp) |
 		If(m.WALWriteMS >= m.ElectionMS, SlowDisk) |
-		If(m.Applied < m.RefusedSnapshot, NoRoomForSnapshot) |
+		If(m.Applied < m.RefusedSnapshot, NoSpaceForSnapshot) |
 		If(m.MemoryFull, MemoryFull)
 }
 

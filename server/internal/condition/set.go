@@ -13,7 +13,7 @@ type Set uint32
 const (
 	Starting Set = 1 << iota
 	DataDirRemoved
-	Outvoted
+	Diverged
 	NoLeader
 	ElectionOverdue
 	NotServing
@@ -25,7 +25,7 @@ const (
 	SlowDisk
 	DiskFull
 	FullBesideQuorum
-	NoRoomForSnapshot
+	NoSpaceForSnapshot
 	CorruptAlarm
 	NoSpaceAlarm
 	MemoryFull

@@ -34,7 +34,7 @@ var table = [count]row{
 		health:    health{stage: reported, code: reason.DataDirRemoved},
 	},
 	{
-		condition: Outvoted,
+		condition: Diverged,
 		name:      "outvoted",
 		meaning:   "The member's state hash differs from the majority's. The member records that fact on its disk, and then stops.",
 		// The text is none of etcd's, so clients repeat reads, logins and renewals.
@@ -131,7 +131,7 @@ var table = [count]row{
 		readiness: readiness{nonLearner, atOnce, errors.New("the member's disk is full, and the other members commit without it")},
 	},
 	{
-		condition: NoRoomForSnapshot,
+		condition: NoSpaceForSnapshot,
 		name:      "no room for a snapshot",
 		meaning:   "The leader's snapshot didn't fit on the disk, and the member is still behind that snapshot.",
 	},

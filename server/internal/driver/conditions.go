@@ -34,7 +34,7 @@ func (m *Member) observe() observation {
 	measured := condition.Measurements{
 		Raft:            &st.Raft,
 		Applied:         st.Applied,
-		RefusedSnapshot: m.driver.noRoomForSnapshot.Load(),
+		RefusedSnapshot: m.driver.noSpaceForSnapshot.Load(),
 		MemoryFull:      st.MemoryFull != "",
 		NameWithheld:    m.withholdsName(),
 		ElectionMS:      int64(m.set.ElectionMS),
@@ -122,7 +122,7 @@ func (m *Member) diskConditions(st *observation) []reason.Condition {
 	writing := st.walWrite
 	// A member that is stranded without a write in progress waits for disk space.
 	among := condition.DataDirRemoved | condition.If(writing > 0, condition.Stranded) |
-		condition.SlowDisk | condition.DiskFull | condition.NoRoomForSnapshot
+		condition.SlowDisk | condition.DiskFull | condition.NoSpaceForSnapshot
 	var needed string
 	switch st.conditions.First(among) {
 	case condition.DataDirRemoved:
@@ -134,7 +134,7 @@ func (m *Member) diskConditions(st *observation) []reason.Condition {
 		return newCondition(reason.DiskStalled, "the disk hangs or is slow: a WAL write in %s has been in progress for %v", m.set.WALDir, writing)
 	case condition.DiskFull:
 		needed = "another WAL segment in " + m.set.WALDir
-	case condition.NoRoomForSnapshot:
+	case condition.NoSpaceForSnapshot:
 		needed = "the leader's snapshot in " + m.set.MemberDir
 	default:
 		return nil
@@ -162,8 +162,8 @@ func (d *driver) snapshotFailed(index raft.Index, missingBytes int64, err error)
 	if !errors.Is(err, disk.ErrNoSpace) {
 		return
 	}
-	d.post(replica.NoRoomEvent{MissingBytes: missingBytes})
-	if d.noRoomForSnapshot.Swap(uint64(index)) != uint64(index) {
+	d.post(replica.LowSpaceEvent{MissingBytes: missingBytes})
+	if d.noSpaceForSnapshot.Swap(uint64(index)) != uint64(index) {
 		d.log.Warn("the disk is full: no space for the leader's snapshot", "action", freeSpaceAdvice)
 	}
 }

@@ -26,7 +26,7 @@ func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 	c.Handler = &peerHandler{driver: m.driver, dialled: m.dialled, room: m.measureRoom, backoff: backoff}
 	c.Vet, c.Refused = m.checkPeer, m.noteRefused
 	c.Keys, c.VetStranger = m.keys, m.checkStranger
-	c.NoRelay, c.Mark, c.Home = !set.PeerRelay, m.peerMark, m.home.atStart
+	c.NoRelay, c.Mark, c.Home = !set.PeerRelay, m.highWaterMark, m.home.atStart
 	if c.Vouched = set.VouchPeerURL != ""; c.Vouched {
 		m.log.Warn("--vouch-peer-url is set, so peers count this process without checking for a copy of its data directory; remove the flag once they can dial this member at its listed URL")
 	}

@@ -40,8 +40,8 @@ type driver struct {
 	leaders               leaderChanges
 	pauses                pauses
 
-	// noRoomForSnapshot is the index of the last incoming snapshot that didn't fit on the disk.
-	noRoomForSnapshot atomic.Uint64
+	// noSpaceForSnapshot is the index of the last incoming snapshot that didn't fit on the disk.
+	noSpaceForSnapshot atomic.Uint64
 	// receivedBytes counts the bytes written for snapshots from the leader.
 	receivedBytes atomic.Uint64
 	refusedOffers refusedOffers

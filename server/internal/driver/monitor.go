@@ -106,7 +106,7 @@ func (m *Member) publishMarks() {
 	m.monitor.marks.Store(&marks)
 }
 
-func (m *Member) peerMark(id raft.NodeID) raft.HighWaterMark {
+func (m *Member) highWaterMark(id raft.NodeID) raft.HighWaterMark {
 	return peering.MarkOf(*m.monitor.marks.Load(), id)
 }
 

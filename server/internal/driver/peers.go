@@ -85,7 +85,7 @@ func (h *peerHandler) OnSnapshot(from raft.NodeID, incarnation raft.Incarnation,
 	}
 	if !h.backoff.admit(time.Now(), offer.Size, h.room()) {
 		h.receiving.Unlock()
-		h.driver.noRoomForSnapshot.Store(uint64(offer.Meta.Last.Index))
+		h.driver.noSpaceForSnapshot.Store(uint64(offer.Meta.Last.Index))
 		return nil, errDeclined
 	}
 	done := h.driver.metrics.ReceivingSnapshot(from)

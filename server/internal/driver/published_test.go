@@ -68,7 +68,7 @@ func TestReportHasTheWorstDiskProblem(t *testing.T) {
 			t.Errorf("got %v, want %s with %q", got, code, fragment)
 		}
 	}
-	m.driver.noRoomForSnapshot.Store(9)
+	m.driver.noSpaceForSnapshot.Store(9)
 	expect(reason.DiskFull, "the leader's snapshot")
 	m.published.conditions.Store(condition.DiskFull, true)
 	expect(reason.DiskFull, "another WAL segment")

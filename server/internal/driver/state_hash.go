@@ -89,14 +89,14 @@ func (m *Member) StateCompared(outcome replica.Comparison, at raft.EntryID) {
 		m.log.Error("state hashes differ between members, and no hash has a majority; "+
 			"compare the data (etcdctl endpoint hashkv --cluster), remove the member with the faulty machine, "+
 			"and add it again", "entry", at.String())
-	case replica.StatesOutvoted:
+	case replica.StatesDiverged:
 		m.log.Error("state hash differs from the majority's; resynchronizing from peers", "entry", at.String())
-		m.driver.post(replica.OutvotedEvent{At: at})
+		m.driver.post(replica.DivergedEvent{At: at})
 		m.driver.distrust(replica.ErrDiverged)
-		m.published.conditions.Store(condition.Outvoted, true)
+		m.published.conditions.Store(condition.Diverged, true)
 	}
 }
 
-// Outvoted returns a channel that is closed when a majority is found to have a different state. The member then refuses
+// Diverged returns a channel that is closed when a majority is found to have a different state. The member then refuses
 // requests, and fails once it has recorded the divergence on its disk.
-func (m *Member) Outvoted() <-chan struct{} { return m.published.conditions.Begun(condition.Outvoted) }
+func (m *Member) Diverged() <-chan struct{} { return m.published.conditions.Begun(condition.Diverged) }

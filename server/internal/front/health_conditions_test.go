@@ -31,7 +31,7 @@ func (m sickMember) ReplayProgress() uint64 { return 0 }
 func (m sickMember) Condition() condition.Set {
 	return conditionOf(m.Status()) |
 		condition.If(m.is("left-out"), condition.FullBesideQuorum) |
-		condition.If(m.is("outvoted"), condition.Outvoted) |
+		condition.If(m.is("outvoted"), condition.Diverged) |
 		condition.If(m.is("stranded"), condition.Stranded)
 }
 
@@ -137,7 +137,7 @@ const (
 
 	timeoutText  = "context deadline exceeded"
 	strandedText = "etcdserver: this member's disk is stalled or full, and the request had no effect: use another member"
-	outvotedText = "etcdserver: this member's state differs from the majority's, and the request had no effect: use another member"
+	divergedText = "etcdserver: this member's state differs from the majority's, and the request had no effect: use another member"
 	joiningText  = "[joining] the member doesn't vote yet"
 	removedText  = "[data-dir-removed] gone; this member accepts no writes and its data may exist only in memory: " +
 		"run holdfast backup before stopping it"
@@ -152,7 +152,7 @@ var probeCases = map[string]probeResults{
 	"stuck":    {stuckLine + "; " + readFailed + timeoutText + "; 14s", "RANGE ERROR:" + timeoutText, "RANGE ERROR:" + timeoutText, stuckLine + "; 7s"},
 	"behind":   {ready: readFailed + timeoutText + "; 7s", health: "RANGE ERROR:" + timeoutText},
 	"stranded": {ready: readFailed + strandedText, health: "RANGE ERROR:" + strandedText},
-	"outvoted": {ready: readFailed + outvotedText, health: "RANGE ERROR:" + outvotedText},
+	"outvoted": {ready: readFailed + divergedText, health: "RANGE ERROR:" + divergedText},
 
 	"electing":            {health: "RAFT NO LEADER"},
 	"leaderless":          {ready: noLeaderLine, health: "RAFT NO LEADER"},

@@ -29,8 +29,8 @@ type Intact interface {
 	Copies(ctx context.Context, wanted wal.Wanted) ([]raft.Entry, error)
 	// NewestSnapshot opens the member's newest snapshot for sending.
 	NewestSnapshot() (*snapshot.Sender, error)
-	// Outvoted is closed once the member's state is known to differ from the majority's.
-	Outvoted() <-chan struct{}
+	// Diverged is closed once the member's state is known to differ from the majority's.
+	Diverged() <-chan struct{}
 }
 
 // serveRepair handles a repair read at a running member.

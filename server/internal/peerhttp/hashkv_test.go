@@ -27,7 +27,7 @@ func (s oneState) View(context.Context, bool) (*state.View, error) { return s.St
 func (s oneState) StateHashes() replica.MemberHashes { return replica.MemberHashes{} }
 
 func (s oneState) Status() api.Status        { return api.Status{} }
-func (s oneState) Outvoted() <-chan struct{} { return nil }
+func (s oneState) Diverged() <-chan struct{} { return nil }
 func (s oneState) OwnCapacity() int64        { return 0 }
 func (s oneState) ChangeMember(context.Context, replica.MemberChange) (*state.Result, error) {
 	return nil, replica.ErrMemberNotFound

@@ -37,19 +37,19 @@ func serveSnapshot(w http.ResponseWriter, r *http.Request, wanted wal.Wanted, fr
 	last := file.Meta().Last
 	reads.record(r, "snapshot-index", uint64(last.Index), "bytes", file.Size())
 	w.Header().Set(snapshotHeader, fmt.Sprintf("%d %d %d %d", last.Term, last.Index, file.Size(), file.Digest()))
-	body := trustedReader{io.NewSectionReader(file, 0, file.Size()), from.Outvoted()}
+	body := trustedReader{io.NewSectionReader(file, 0, file.Size()), from.Diverged()}
 	_, _ = io.Copy(w, body) // after an error, the receiver detects the truncated body
 }
 
 // trustedReader reads a snapshot until the member's state is found to be wrong.
 type trustedReader struct {
 	file     io.Reader
-	outvoted <-chan struct{}
+	diverged <-chan struct{}
 }
 
 func (r trustedReader) Read(p []byte) (int, error) {
 	select {
-	case <-r.outvoted:
+	case <-r.diverged:
 		return 0, replica.ErrDiverged
 	default:
 		return r.file.Read(p)

@@ -27,11 +27,11 @@ func (n *noise) Next([]byte) (section string, record []byte, ok bool) {
 type snapshotHolder struct {
 	oneState
 	dir      *snapshot.Dir
-	outvoted chan struct{}
+	diverged chan struct{}
 }
 
 func (h snapshotHolder) NewestSnapshot() (*snapshot.Sender, error) { return h.dir.OpenNewestToSend() }
-func (h snapshotHolder) Outvoted() <-chan struct{}                 { return h.outvoted }
+func (h snapshotHolder) Diverged() <-chan struct{}                 { return h.diverged }
 
 // afterFirstWrite calls a function once a response's body has begun.
 type afterFirstWrite struct {
@@ -58,18 +58,18 @@ func TestVerdictAbortsADownload(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, outvoted := range []bool{false, true} {
-		member := snapshotHolder{dir: dir, outvoted: make(chan struct{})}
+	for _, diverged := range []bool{false, true} {
+		member := snapshotHolder{dir: dir, diverged: make(chan struct{})}
 		w := afterFirstWrite{httptest.NewRecorder(), func() {
-			if outvoted {
-				close(member.outvoted)
+			if diverged {
+				close(member.diverged)
 			}
 		}}
 		reads := &ReadLog{Log: slog.New(slog.DiscardHandler)}
 		serveSnapshot(w, httptest.NewRequest(http.MethodPost, snapshotPath, nil), wal.Wanted{First: 1, Last: 1}, member, reads)
 		reads.Flush()
-		if complete := int64(w.Body.Len()) == writer.Info().Size; complete == outvoted {
-			t.Errorf("outvoted %t: %d of %d bytes were sent", outvoted, w.Body.Len(), writer.Info().Size)
+		if complete := int64(w.Body.Len()) == writer.Info().Size; complete == diverged {
+			t.Errorf("outvoted %t: %d of %d bytes were sent", diverged, w.Body.Len(), writer.Info().Size)
 		}
 	}
 }

@@ -47,8 +47,8 @@ func (h *Waiting) Copies(_ context.Context, wanted wal.Wanted) ([]raft.Entry, er
 	return h.Member.Intact.Copies(wanted)
 }
 
-// Outvoted implements Intact. A waiting member compares no states.
-func (*Waiting) Outvoted() <-chan struct{} { return nil }
+// Diverged implements Intact. A waiting member compares no states.
+func (*Waiting) Diverged() <-chan struct{} { return nil }
 
 // NewestSnapshot implements Intact.
 func (h *Waiting) NewestSnapshot() (*snapshot.Sender, error) {

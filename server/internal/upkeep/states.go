@@ -46,7 +46,7 @@ func (c *stateCheck) compare(config *raft.Configuration, own replica.MemberHashe
 		after := func(h replica.StateHash) bool { return h.At.Index > c.differed.Index }
 		own.Hashes = slices.DeleteFunc(slices.Clone(own.Hashes), after)
 		switch there, _ := replica.CompareStates(config, own, others); there {
-		case replica.StatesOutvoted:
+		case replica.StatesDiverged:
 			return there, c.differed, true
 		case replica.StatesEqual: // another one was behind
 			c.differed, c.told = raft.EntryID{}, false
@@ -58,7 +58,7 @@ func (c *stateCheck) compare(config *raft.Configuration, own replica.MemberHashe
 	if outcome == replica.StatesDiffer {
 		c.differed = at
 	}
-	return outcome, at, outcome == replica.StatesOutvoted
+	return outcome, at, outcome == replica.StatesDiverged
 }
 
 // compareStates runs until the member stops.

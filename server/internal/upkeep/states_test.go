@@ -25,7 +25,7 @@ func TestCopiedStateDoesNotDecide(t *testing.T) {
 		third replica.MemberHashes
 		want  replica.Comparison
 	}{
-		"its own state": {tell(3, 10, 70, 1000), replica.StatesOutvoted},
+		"its own state": {tell(3, 10, 70, 1000), replica.StatesDiverged},
 		"a copy":        {tell(3, 50, 70, 1000), replica.StatesDiffer},
 	} {
 		check := stateCheck{}
@@ -47,7 +47,7 @@ func TestCopiedStateDoesNotDecide(t *testing.T) {
 func TestCopiedStateDoesNotDecideAfterRestart(t *testing.T) {
 	config := &raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}}
 	third := tell(3, 50, 70, 1000)
-	for want, copied := range map[replica.Comparison]raft.Index{replica.StatesOutvoted: 0, replica.StatesDiffer: 45} {
+	for want, copied := range map[replica.Comparison]raft.Index{replica.StatesDiverged: 0, replica.StatesDiffer: 45} {
 		third.Copied = copied
 		if outcome, _, _ := new(stateCheck).compare(config, tell(1, 50, 70, 0), []replica.MemberHashes{tell(2, 10, 70, 1000), third}); outcome != want {
 			t.Errorf("copied up to %d: %v, want %v", copied, outcome, want)
@@ -59,7 +59,7 @@ func TestCopiedStateDoesNotDecideAfterRestart(t *testing.T) {
 func TestMemberBehindDecidesLater(t *testing.T) {
 	config := &raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}}
 	check := stateCheck{}
-	for i, want := range []replica.Comparison{replica.StatesDiffer, replica.StatesOutvoted} {
+	for i, want := range []replica.Comparison{replica.StatesDiffer, replica.StatesDiverged} {
 		third := tell(3, 10, 10*i, 1000)
 		outcome, _, news := check.compare(config, tell(1, 10, 10+10*i, 0), []replica.MemberHashes{tell(2, 10, 10+10*i, 1000), third})
 		if outcome != want || news != (i == 1) {

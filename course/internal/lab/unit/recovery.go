@@ -22,7 +22,7 @@ func (f *logFiles) corruption(situation string) *wal.CorruptError {
 // repairable recovers a log that has lost exactly these entries.
 func (f *logFiles) repairable(situation string, lost ...raft.Index) *wal.CorruptError {
 	corrupt := f.corruption(situation)
-	require(corrupt.Mendable(), "%s, and recovery could not identify the lost entries, so the member can't repair its log from its peers", situation)
+	require(corrupt.Repairable(), "%s, and recovery could not identify the lost entries, so the member can't repair its log from its peers", situation)
 	var named []raft.Index
 	for _, fault := range corrupt.Faults {
 		for i := fault.First; i <= fault.Last; i++ {
@@ -230,7 +230,7 @@ func overwrittenGap() {
 	lost.zero()
 	const situation = "entry 2 of term 2 was erased, and only a later batch that does not continue the log records its term"
 	f.repairable(situation, 2)
-	mend, err := wal.OpenMend(f.options)
+	mend, err := wal.OpenRepair(f.options)
 	must(err)
 	defer func() { must(mend.Close()) }()
 	forbid(mend.Put([]raft.Entry{logEntry(2, 1)}) > 0, situation+", and the repair accepted a peer's entry of term 1 in its place, so an acknowledged write is replaced")

@@ -27,12 +27,12 @@ func (m *model) copies(w Wanted) (entries []raft.Entry) {
 	return entries
 }
 
-// mend puts the missing entries of a damaged log back, from the model. It returns false if
+// repair puts the missing entries of a damaged log back, from the model. It returns false if
 // they aren't all that the log lacks.
-func (d *driver) mend(t *testing.T, what string) bool {
+func (d *driver) repair(t *testing.T, what string) bool {
 	t.Helper()
 	d.o.FS = d.fs
-	m, err := OpenMend(d.o)
+	m, err := OpenRepair(d.o)
 	if err != nil {
 		return false
 	}
@@ -50,11 +50,11 @@ func (d *driver) mend(t *testing.T, what string) bool {
 	return true
 }
 
-// TestMendAnyFault does random runs, damages each block that was durable, and mends the log
+// TestRepairAnyFault does random runs, damages each block that was durable, and repairs the log
 // from another member's. It must be what it was, and stay so through further use, restarts
 // and kills.
-func TestMendAnyFault(t *testing.T) {
-	refused, mended := 0, 0
+func TestRepairAnyFault(t *testing.T) {
+	refused, repaired := 0, 0
 	for seed := range uint64(anyFaultSeeds / crashStride) {
 		d := newDriver(seed)
 		must(t, d.run(3+d.rng.IntN(60)))
@@ -70,10 +70,10 @@ func TestMendAnyFault(t *testing.T) {
 				continue
 			}
 			refused++
-			if !damaged.mend(t, what) {
+			if !damaged.repair(t, what) {
 				continue
 			}
-			mended++
+			repaired++
 			failIfWrong(t, what+", then mended", damaged.open())
 			for range 15 {
 				must(t, damaged.step())
@@ -82,16 +82,16 @@ func TestMendAnyFault(t *testing.T) {
 			failIfWrong(t, what+", mended, used, then killed", damaged.open())
 		}
 	}
-	t.Logf("%d faults refused, %d of them mended", refused, mended)
-	if mended < refused/2 {
-		t.Errorf("only %d of %d faults could be mended", mended, refused)
+	t.Logf("%d faults refused, %d of them mended", refused, repaired)
+	if repaired < refused/2 {
+		t.Errorf("only %d of %d faults could be mended", repaired, refused)
 	}
 }
 
-// TestMendManyFaults damages up to three blocks at once, mends the log, uses it, and damages
+// TestRepairManyFaults damages up to three blocks at once, repairs the log, uses it, and damages
 // it again: the repairs as well, and beside what is still damaged since the last time.
-func TestMendManyFaults(t *testing.T) {
-	mended := 0
+func TestRepairManyFaults(t *testing.T) {
+	repaired := 0
 	for seed := range uint64(2 * anyFaultSeeds / crashStride) {
 		d := newDriver(seed)
 		must(t, d.run(3+d.rng.IntN(80)))
@@ -101,10 +101,10 @@ func TestMendManyFaults(t *testing.T) {
 			d.fs.Kill()
 			what += d.strikeSome(t)
 			if _, err := replayLog(d.fs, testDir, d.o.SegmentBytes); err != nil {
-				if !d.mend(t, what) {
+				if !d.repair(t, what) {
 					break
 				}
-				mended++
+				repaired++
 			}
 			failIfWrong(t, what, d.open())
 			for range d.rng.IntN(12) {
@@ -112,9 +112,9 @@ func TestMendManyFaults(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("mended %d times", mended)
-	if mended < anyFaultSeeds/crashStride {
-		t.Errorf("mended only %d times", mended)
+	t.Logf("mended %d times", repaired)
+	if repaired < anyFaultSeeds/crashStride {
+		t.Errorf("mended only %d times", repaired)
 	}
 }
 
@@ -134,9 +134,9 @@ func (d *driver) strikeSome(t *testing.T) (what string) {
 	return what
 }
 
-// TestMendIsInterrupted takes the power away after each disk operation of a mending. The log
-// can be mended again then, or it is whole.
-func TestMendIsInterrupted(t *testing.T) {
+// TestRepairIsInterrupted takes the power away after each disk operation of a repair. The log
+// can be repaired again then, or it is whole.
+func TestRepairIsInterrupted(t *testing.T) {
 	tried := 0
 	for _, fault := range oneDiskFaults {
 		for cell := range 4 {
@@ -146,7 +146,7 @@ func TestMendIsInterrupted(t *testing.T) {
 				p = middle
 			}
 			must(t, fault.apply(s, p))
-			if _, err := replayLog(s.fs, testDir, sceneSegmentBytes); !mendable(err) {
+			if _, err := replayLog(s.fs, testDir, sceneSegmentBytes); !repairable(err) {
 				continue // the end of the newest segment is lost, and maybe votes with it
 			}
 			tried++
@@ -154,7 +154,7 @@ func TestMendIsInterrupted(t *testing.T) {
 				what := fmt.Sprintf("%s, cell %d, power lost after %d operations", fault.name, cell, k)
 				fs := s.fs.Clone()
 				fs.SetInjector(disk.StopAt(k))
-				stopped = s.mend(fs) != nil
+				stopped = s.repair(fs) != nil
 				fs.SetInjector(nil)
 				s.wantWhole(t, what, fs.Crash(rand.New(rand.NewPCG(uint64(k), 1)), disk.CrashOptions{}))
 			}
@@ -165,15 +165,15 @@ func TestMendIsInterrupted(t *testing.T) {
 	}
 }
 
-func mendable(err error) bool {
+func repairable(err error) bool {
 	corrupt := (*CorruptError)(nil)
-	return errors.As(err, &corrupt) && corrupt.Mendable()
+	return errors.As(err, &corrupt) && corrupt.Repairable()
 }
 
-func (s *scene) mend(fs *disk.Mem) error {
+func (s *scene) repair(fs *disk.Mem) error {
 	o := s.o
 	o.FS = fs
-	m, err := OpenMend(o)
+	m, err := OpenRepair(o)
 	if err != nil {
 		return err
 	}
@@ -184,11 +184,11 @@ func (s *scene) mend(fs *disk.Mem) error {
 	return m.Finish()
 }
 
-// wantWhole opens a log, after mending it if it must be.
+// wantWhole opens a log, after repairing it if it must be.
 func (s *scene) wantWhole(t *testing.T, what string, fs *disk.Mem) {
 	t.Helper()
 	if _, err := replayLog(fs, testDir, sceneSegmentBytes); err != nil {
-		if err := s.mend(fs); err != nil {
+		if err := s.repair(fs); err != nil {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
@@ -218,7 +218,7 @@ func TestNewerSnapshotCovers(t *testing.T) {
 		id := func(i raft.Index) raft.SnapshotMeta {
 			return raft.SnapshotMeta{Last: s.entries[i-1].ID(), Config: testInitial().Config}
 		}
-		m, err := OpenMend(s.o)
+		m, err := OpenRepair(s.o)
 		must(t, err)
 		if m.Cover(id(30)) {
 			t.Fatalf("%s: a snapshot before the damage covers it", fault.name)
@@ -240,13 +240,13 @@ func TestNewerSnapshotCovers(t *testing.T) {
 	}
 }
 
-// TestSnapshotBeyondTheLog mends a log with a snapshot that ends behind it: what it held was
+// TestSnapshotBeyondTheLog repairs a log with a snapshot that ends behind it: what it held was
 // committed and is in there, or was replaced.
 func TestSnapshotBeyondTheLog(t *testing.T) {
 	for _, fault := range oneDiskFaults {
 		s, middle, _ := newScene(t, true)
 		must(t, fault.apply(s, middle))
-		m, err := OpenMend(s.o)
+		m, err := OpenRepair(s.o)
 		must(t, err)
 		meta := raft.SnapshotMeta{Last: raft.EntryID{Index: 500, Term: 7}, Config: testInitial().Config}
 		if !m.Cover(meta) || len(m.Missing()) > 0 {
@@ -273,7 +273,7 @@ func TestOnlyTheMissingEntries(t *testing.T) {
 	for _, fault := range oneDiskFaults {
 		s, middle, _ := newScene(t, true)
 		must(t, fault.apply(s, middle))
-		m, err := OpenMend(s.o)
+		m, err := OpenRepair(s.o)
 		must(t, err)
 		missing := m.Missing()
 		for _, w := range missing {
@@ -304,9 +304,9 @@ func TestOnlyTheMissingEntries(t *testing.T) {
 	}
 }
 
-// TestMendBatchWithoutItsEnd: a file ends inside a batch of many entries. The first ones are
+// TestRepairBatchWithoutItsEnd: a file ends inside a batch of many entries. The first ones are
 // intact and stay where they are; a start reads them there.
-func TestMendBatchWithoutItsEnd(t *testing.T) {
+func TestRepairBatchWithoutItsEnd(t *testing.T) {
 	fs := disk.NewMem()
 	o := testOptions(fs)
 	o.SegmentBytes = 64 << 10
@@ -318,7 +318,7 @@ func TestMendBatchWithoutItsEnd(t *testing.T) {
 	must(t, l.RunJobs())
 	must(t, l.Close())
 	must(t, fs.Cut(path.Join(testDir, segmentName(cut.Seq)), cut.Offset()+20_000))
-	m, err := OpenMend(o)
+	m, err := OpenRepair(o)
 	must(t, err)
 	for _, w := range m.Missing() {
 		if w.First < 15 {

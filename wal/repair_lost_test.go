@@ -38,10 +38,10 @@ func (d *driver) killAndLose(t *testing.T, batches ...Pos) {
 	}
 }
 
-// wantMended mends the log, and wants each entry in it to be one that it held.
-func (d *driver) wantMended(t *testing.T, held model) {
+// wantRepaired repairs the log, and wants each entry in it to be one that it held.
+func (d *driver) wantRepaired(t *testing.T, held model) {
 	t.Helper()
-	if !d.mend(t, t.Name()) {
+	if !d.repair(t, t.Name()) {
 		t.Fatal("the log can't be mended")
 	}
 	must(t, d.open())
@@ -61,7 +61,7 @@ func TestReplacedEntryBelowSnapshot(t *testing.T) {
 	held := d.acked.clone()
 	must(t, d.compactTo(3, 1))
 	d.killAndLose(t, lost)
-	d.wantMended(t, held)
+	d.wantRepaired(t, held)
 }
 
 // TestTwoLostBatches loses a batch, and one that replaced what followed it. Only the entry
@@ -75,11 +75,11 @@ func TestTwoLostBatches(t *testing.T) {
 	two := d.write(t, 3, 3, 2, 1)
 	d.write(t, 4, 8, 2, 3)
 	d.killAndLose(t, one, two)
-	d.wantMended(t, d.acked.clone())
+	d.wantRepaired(t, d.acked.clone())
 }
 
 // TestLostEndWithVote loses all from a batch before the superblock's position to the end of
-// the newest segment, a vote as well. Entries of other members don't mend that: the member
+// the newest segment, a vote as well. Entries of other members don't repair that: the member
 // would vote a second time.
 func TestLostEndWithVote(t *testing.T) {
 	d := newDriver(1)
@@ -91,7 +91,7 @@ func TestLostEndWithVote(t *testing.T) {
 	must(t, d.append(&raft.Persist{HardState: raft.HardState{Term: 9, Vote: 2}, MustSync: true}))
 	d.fs.Kill()
 	must(t, d.fs.Zero(path.Join(testDir, segmentName(lost.Seq)), lost.Offset(), d.o.SegmentBytes-lost.Offset()))
-	if d.mend(t, t.Name()) {
+	if d.repair(t, t.Name()) {
 		t.Errorf("the log is mended: %v", d.open())
 	}
 }
@@ -108,7 +108,7 @@ func TestSnapshotAfterInstalledOne(t *testing.T) {
 	d.write(t, 13, 20, 1, 15)
 	d.killAndLose(t, lost)
 	newer := raft.SnapshotMeta{Last: d.acked.id(15), Config: testInitial().Config}
-	m, err := OpenMend(d.o)
+	m, err := OpenRepair(d.o)
 	must(t, err)
 	if !m.Cover(newer) {
 		t.Fatal("the snapshot isn't taken")
@@ -143,7 +143,7 @@ func TestCoveredDamageAndPowerLoss(t *testing.T) {
 	}
 }
 
-// TestSnapshotWithinLostRange mends a range of unknown identity, of which the others have only
+// TestSnapshotWithinLostRange repairs a range of unknown identity, of which the others have only
 // the end, and a snapshot that ends within that. The snapshot must do for the rest: nobody
 // has those entries any more.
 func TestSnapshotWithinLostRange(t *testing.T) {
@@ -154,7 +154,7 @@ func TestSnapshotWithinLostRange(t *testing.T) {
 		d.write(t, 9, 10, 2, 7)
 		d.killAndLose(t)
 		must(t, d.fs.Zero(path.Join(testDir, segmentName(lost.Seq)), lost.Offset(), bytes))
-		m, err := OpenMend(d.o)
+		m, err := OpenRepair(d.o)
 		must(t, err)
 		m.Put(d.acked.entries[2:8])
 		d.acked.snapshot = raft.SnapshotMeta{Last: d.acked.id(6), Config: testInitial().Config}
@@ -176,16 +176,16 @@ func TestDamagedRepair(t *testing.T) {
 	lost := d.writeBatch(t, 0, append(entries(1, 4, 1, 50), entries(5, 8, 2, 50)...))
 	d.write(t, 9, 10, 2, 7)
 	d.killAndLose(t, lost)
-	d.wantMended(t, d.acked)
+	d.wantRepaired(t, d.acked)
 	repair := d.log.state.spans[0].at
 	d.killAndLose(t)
 	must(t, d.fs.FlipBit(path.Join(testDir, segmentName(repair.Seq)), (repair.Offset()+headerBytes+int64(tableBytes(8))+4*50)*8))
-	d.wantMended(t, d.acked)
+	d.wantRepaired(t, d.acked)
 }
 
 // TestLostResetBelowSegment loses the batch of a reset to a snapshot that ends before the
 // segment's first entry. The entries behind the snapshot are all missing, not only those
-// above what the segment began with: the mended log would start behind its snapshot.
+// above what the segment began with: the repaired log would start behind its snapshot.
 func TestLostResetBelowSegment(t *testing.T) {
 	d := newDriver(1)
 	must(t, d.open())
@@ -196,7 +196,7 @@ func TestLostResetBelowSegment(t *testing.T) {
 	lost := d.log.state.spans[0].at
 	d.write(t, 7, 8, 2, 3)
 	d.killAndLose(t, lost)
-	d.wantMended(t, d.acked)
+	d.wantRepaired(t, d.acked)
 }
 
 // TestLostFirstBatchThenReplaced loses the identity table of the log's first batch, and the
@@ -214,7 +214,7 @@ func TestLostFirstBatchThenReplaced(t *testing.T) {
 	d.killAndLose(t)
 	must(t, d.fs.FlipBit(path.Join(testDir, segmentName(first.Seq)), (first.Offset()+headerBytes)*8))
 	must(t, d.fs.FlipBit(path.Join(testDir, segmentName(second.Seq)), (second.Offset()+dataAt)*8))
-	d.wantMended(t, d.acked)
+	d.wantRepaired(t, d.acked)
 }
 
 // TestLostBatchAmongOneLeadersEntries: a leader never rewrites its own entries, so only what the lost batch held is
@@ -231,7 +231,7 @@ func TestLostBatchAmongOneLeadersEntries(t *testing.T) {
 		d.write(t, 6, 7, 2, 5)
 		d.killAndLose(t, lost)
 		d.o.FS = d.fs
-		m, err := OpenMend(d.o)
+		m, err := OpenRepair(d.o)
 		must(t, err)
 		if missing := m.Missing(); len(missing) != 1 || missing[0].First != tt.first || missing[0].Last != 5 {
 			t.Errorf("behind entries of term %d: %v is missing, want entries %d to 5", tt.term, missing, tt.first)

@@ -20,8 +20,8 @@ import (
 
 // Disputed returns the range of a peer's committed entries that could replace this log's damaged uncommitted
 // tail, given the peer's last committed entry. The caller fetches the range and passes the entries to
-// [Mend.Overrule]. The second result is false if there is nothing to fetch from this peer.
-func (m *Mend) Disputed(commit raft.EntryID) (Wanted, bool) {
+// [Repair.Overrule]. The second result is false if there is nothing to fetch from this peer.
+func (m *Repair) Disputed(commit raft.EntryID) (Wanted, bool) {
 	s := &m.r.state
 	known := s.committed()
 	damaged := slices.ContainsFunc(m.Missing(), func(w Wanted) bool { return max(w.Last, w.End.Index) > known })
@@ -34,8 +34,8 @@ func (m *Mend) Disputed(commit raft.EntryID) (Wanted, bool) {
 // Overrule resolves a conflict between the log's uncommitted tail and a peer's committed entries, which must
 // be in index order. If they conflict with the tail or extend it, they replace the tail from that point,
 // including any corrupt entries. Overrule returns the first replaced index, or 0 if it changed nothing.
-// [Mend.Finish] makes the change durable in one batch.
-func (m *Mend) Overrule(committed []raft.Entry) raft.Index {
+// [Repair.Finish] makes the change durable in one batch.
+func (m *Repair) Overrule(committed []raft.Entry) raft.Index {
 	s := &m.r.state
 	at := slices.IndexFunc(committed, func(e raft.Entry) bool { return e.Index == s.last.Index+1 || s.contradicts(e.ID()) })
 	if at < 0 || committed[at].Index <= s.committed() {
@@ -93,7 +93,7 @@ func validEntry(e raft.Entry) bool {
 
 // Start returns the entry before the log's first entry. Unless that entry's index is 0, the log is
 // usable only with a snapshot that includes the entry.
-func (m *Mend) Start() raft.EntryID {
+func (m *Repair) Start() raft.EntryID {
 	s := &m.r.state
 	if s.snapshot.Last.Index < s.prev.Index { // the log's first entries are lost
 		return s.snapshot.Last
@@ -103,25 +103,25 @@ func (m *Mend) Start() raft.EntryID {
 
 // Continues reports whether the repaired log can be used with a snapshot that ends at the given entry, that is,
 // whether the log continues from that snapshot without a gap.
-func (m *Mend) Continues(last raft.EntryID) bool {
+func (m *Repair) Continues(last raft.EntryID) bool {
 	return last == m.r.state.snapshot.Last || last.Index >= m.Start().Index && m.contains(last)
 }
 
 // Advances reports whether a peer's snapshot that ends at the given entry would cover corrupt entries or raise
 // the commit index. It returns false for a snapshot that conflicts with a committed entry.
-func (m *Mend) Advances(last raft.EntryID) bool {
+func (m *Repair) Advances(last raft.EntryID) bool {
 	s := &m.r.state
 	if last.Index <= s.committed() {
 		return m.contains(last) && m.Covers(last)
 	}
-	floor, _ := s.term(s.lastKnownBefore(s.committed() + 1))
-	return last.Term >= floor && (m.contains(last) || last.Index > s.last.Index || s.contradicts(last))
+	minTerm, _ := s.term(s.lastKnownBefore(s.committed() + 1))
+	return last.Term >= minTerm && (m.contains(last) || last.Index > s.last.Index || s.contradicts(last))
 }
 
 // Install installs a peer's snapshot, which must be durable. If the log contains the snapshot's last entry, the
 // later entries are kept. If it does not, any later entries can't have been committed, and the whole log is
-// discarded. Install returns false and changes nothing unless [Mend.Advances] is true.
-func (m *Mend) Install(meta raft.SnapshotMeta) bool {
+// discarded. Install returns false and changes nothing unless [Repair.Advances] is true.
+func (m *Repair) Install(meta raft.SnapshotMeta) bool {
 	if !m.Advances(meta.Last) {
 		return false
 	}

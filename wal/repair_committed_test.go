@@ -26,7 +26,7 @@ func (d *driver) diverged() model {
 func (d *driver) overrule(t *testing.T, peer model, snapshot *raft.SnapshotMeta) (*model, error) {
 	t.Helper()
 	d.o.FS = d.fs
-	m, err := OpenMend(d.o)
+	m, err := OpenRepair(d.o)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func TestOverruleAnyFault(t *testing.T) {
 		for i, f := range d.faults(t) {
 			damaged := d.fork(uint64(i))
 			must(t, f.apply(damaged.fs))
-			if _, err := replayLog(damaged.fs, testDir, d.o.SegmentBytes); !f.proven || !mendable(err) {
+			if _, err := replayLog(damaged.fs, testDir, d.o.SegmentBytes); !f.proven || !repairable(err) {
 				continue
 			}
 			if damaged.checkOverrule(t, fmt.Sprintf("seed %d, %s", seed, f.what), overruled%8 == 0) {
@@ -122,7 +122,7 @@ func (d *driver) checkOverrule(t *testing.T, what string, interrupt bool) bool {
 		if r, err := replayLog(c.fs, testDir, c.o.SegmentBytes); err != nil {
 			if r.state.last == want.last() { // the tail is replaced; earlier entries are still missing
 				c.acked = peer
-				c.mend(t, what)
+				c.repair(t, what)
 			} else if _, err := c.overrule(t, peer, snapshot); err != nil {
 				t.Fatalf("%s, power lost after %d operations: %v", what, k, err)
 			}
@@ -164,7 +164,7 @@ func TestOverruleNeedsProof(t *testing.T) {
 			at := l.state.spans[6].at
 			must(t, l.Close())
 			must(t, flip(dataAt+100, 3)(s, place{name: testDir + "/" + segmentName(at.Seq), off: at.Offset()}))
-			m, err := OpenMend(o)
+			m, err := OpenRepair(o)
 			must(t, err)
 			defer m.Close()
 			if m.Install(raft.SnapshotMeta{Last: raft.EntryID{Index: 2, Term: 4}}) {
