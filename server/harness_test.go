@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -202,4 +204,27 @@ func (c *cluster) restart(t *testing.T) {
 	}
 	c.start(0)
 	c.ready(0)
+}
+
+func noError(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func fileWith(t *testing.T, content []byte) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "backup.db")
+	noError(t, os.WriteFile(file, content, 0o600))
+	return file
+}
+
+func downloadSnapshot(t *testing.T, cli *clientv3.Client) []byte {
+	t.Helper()
+	stream, err := cli.Snapshot(within(t, poll.Limit))
+	noError(t, err)
+	content, err := io.ReadAll(stream)
+	noError(t, err, stream.Close())
+	return content
 }

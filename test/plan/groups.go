@@ -30,6 +30,9 @@ var groups = []group{
 	// runs the tests without the detector, and make check runs them again with the detector.
 	{"core", under(".", "snapshot member/state transport/tcp linearizability")},
 
+	// These tests start members, and crash each disk operation. They are slow, so they run only in make test-full.
+	{"offline", under(".", "server/offline")},
+
 	// These packages start no goroutine, so they never need the race detector.
 	{"plain", slices.Concat(
 		under(".", "raft/... mvcc/... transport vfs member/... sim/internal/... internal/health/... internal/web/..."),

@@ -26,9 +26,9 @@ const conformanceSample = "'^(TestKVPut|TestKVDelete|TestTxnSucc|TestLeaseGrantT
 // listed. List a file only if none of its tests depends on how client requests are served, and put a test of RPC behavior
 // in a file that isn't listed. The listed files wait for restarts and elections, and run only in make test-full.
 var notRPC = []string{
-	"auto_compaction", "batch_policy", "clone", "config", "copies", "corruption", "data_dir", "discovery",
-	"discovery_srv", "disk", "election", "install", "lease_checkpoint", "member_folder", "memory_freed", "mend", "move",
-	"newest_snapshot", "no_room", "paths", "publish", "readmit", "rebind", "revision", "wal_metrics", "wrong_state",
+	"auto_compaction", "batch_policy", "config", "copies", "corruption", "data_dir", "discovery",
+	"discovery_srv", "disk", "election", "lease_checkpoint", "memory_freed", "mend", "move",
+	"newest_snapshot", "no_room", "paths", "publish", "readmit", "rebind", "wal_metrics", "wrong_state",
 }
 
 var testFunction = regexp.MustCompile(`(?m)^func (Test\w*)`)

@@ -110,6 +110,9 @@ var others = lane{
 		name: "race-recovery", about: "the server's restarts and elections, with the race detector",
 		command: "{TEST_RACE} -run {not-rpc} {server}",
 	}, {
+		name: "race-offline", about: "import, restore and recovery, with the race detector",
+		command: "{TEST_RACE} {offline}",
+	}, {
 		name: "race-tools", about: "the tools that start goroutines, with the race detector",
 		command: "{TEST_RACE} {concurrent-tools}",
 	}, {

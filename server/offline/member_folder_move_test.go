@@ -1,4 +1,4 @@
-package server
+package offline_test
 
 import (
 	"errors"

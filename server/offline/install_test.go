@@ -1,11 +1,10 @@
-package server
+package offline_test
 
 import (
 	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -15,11 +14,10 @@ import (
 	"testing"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
@@ -33,7 +31,7 @@ const (
 )
 
 // install performs an import or a restore.
-func install(command string, cfg Config, file string, o offline.ImportOptions) (offline.Imported, error) {
+func install(command string, cfg server.Config, file string, o offline.ImportOptions) (offline.Imported, error) {
 	if command == importCommand {
 		return offline.Import(cfg, file, o)
 	}
@@ -41,31 +39,8 @@ func install(command string, cfg Config, file string, o offline.ImportOptions) (
 	return restored.Imported, err
 }
 
-func noError(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func fileWith(t *testing.T, content []byte) string {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "backup.db")
-	noError(t, os.WriteFile(file, content, 0o600))
-	return file
-}
-
-func downloadSnapshot(t *testing.T, cli *clientv3.Client) []byte {
-	t.Helper()
-	stream, err := cli.Snapshot(within(t, poll.Limit))
-	noError(t, err)
-	content, err := io.ReadAll(stream)
-	noError(t, err, stream.Close())
-	return content
-}
-
 // stoppedWithSnapshot returns the settings of a stopped member of n, and a snapshot with one key.
-func stoppedWithSnapshot(t *testing.T, n int) (Config, []byte) {
+func stoppedWithSnapshot(t *testing.T, n int) (server.Config, []byte) {
 	t.Helper()
 	c := newCluster(t, n)
 	cli := c.client(0)
@@ -76,8 +51,8 @@ func stoppedWithSnapshot(t *testing.T, n int) (Config, []byte) {
 	return c.configs[0], content
 }
 
-func startError(cfg Config) error {
-	s, err := Start(cfg)
+func startError(cfg server.Config) error {
+	s, err := server.Start(cfg)
 	if err != nil {
 		return err
 	}
@@ -109,12 +84,12 @@ func TestInstallCrashAtEveryOperation(t *testing.T) {
 	}
 }
 
-func onDisk(cfg Config, fs disk.FS) Config {
+func onDisk(cfg server.Config, fs disk.FS) server.Config {
 	cfg.Seams.FS = fs
 	return cfg
 }
 
-func crashInstall(t *testing.T, command string, cfg Config, file string, before *disk.Mem) {
+func crashInstall(t *testing.T, command string, cfg server.Config, file string, before *disk.Mem) {
 	options, refusals := offline.ImportOptions{RaiseRevision: 100}, 0
 	folder := datadir.At(before, cfg.DataDir, cfg.WALDir).Folder
 	installed := func(fs disk.FS) bool {
@@ -143,7 +118,7 @@ func crashInstall(t *testing.T, command string, cfg Config, file string, before 
 				t.Fatalf("the finished command is not durable: %q", names(fs))
 			case marked || !slices.Equal(names(fs), names(before)):
 				refusals++
-				if err := startError(onDisk(cfg, fs)); !errors.Is(err, ErrImportIncomplete) || !strings.Contains(err.Error(), advice) {
+				if err := startError(onDisk(cfg, fs)); !errors.Is(err, server.ErrImportIncomplete) || !strings.Contains(err.Error(), advice) {
 					t.Fatalf("operation %d, files %q: start returned %v", k, names(fs), err)
 				}
 			}
@@ -173,7 +148,7 @@ func TestInstallLeftovers(t *testing.T) {
 		if _, err := offline.Import(cfg, bad, offline.ImportOptions{}); err == nil {
 			t.Fatal("a bad file was imported")
 		}
-		if err := startError(cfg); !errors.Is(err, ErrImportIncomplete) {
+		if err := startError(cfg); !errors.Is(err, server.ErrImportIncomplete) {
 			t.Fatalf("%s, after a failed second attempt: %v", leftover, err)
 		}
 		_, err := offline.Import(cfg, good, offline.ImportOptions{})
@@ -205,19 +180,19 @@ func TestInstallGzip(t *testing.T) {
 func TestInstallRefusesSmallerCluster(t *testing.T) {
 	member, content := stoppedWithSnapshot(t, 3)
 	file, self := fileWith(t, content), "n1="+member.InitialAdvertisePeerURLs
-	stranger := func(c *Config) { c.Name, c.InitialAdvertisePeerURLs = "drill", freeURL(t) }
+	stranger := func(c *server.Config) { c.Name, c.InitialAdvertisePeerURLs = "drill", freeURL(t) }
 	for name, c := range map[string]struct {
 		command string
-		edit    func(*Config)
+		edit    func(*server.Config)
 		refused bool
 	}{
-		"over old data":          {restoreCommand, func(c *Config) { stranger(c); c.DataDir = member.DataDir }, true},
-		"same name":              {restoreCommand, func(c *Config) { stranger(c); c.Name = "n1" }, true},
-		"same URL":               {importCommand, func(c *Config) { c.Name = "other" }, true},
-		"founder lists itself":   {restoreCommand, func(c *Config) { c.InitialCluster = self }, true},
-		"discovery":              {restoreCommand, func(c *Config) { stranger(c); c.DiscoverySRV = "example.invalid" }, true},
-		"discovery and a list":   {restoreCommand, func(c *Config) { c.InitialCluster, c.DiscoverySRV = member.InitialCluster, "example.invalid" }, false},
-		"explicit import of one": {importCommand, func(c *Config) { c.InitialCluster = self }, false},
+		"over old data":          {restoreCommand, func(c *server.Config) { stranger(c); c.DataDir = member.DataDir }, true},
+		"same name":              {restoreCommand, func(c *server.Config) { stranger(c); c.Name = "n1" }, true},
+		"same URL":               {importCommand, func(c *server.Config) { c.Name = "other" }, true},
+		"founder lists itself":   {restoreCommand, func(c *server.Config) { c.InitialCluster = self }, true},
+		"discovery":              {restoreCommand, func(c *server.Config) { stranger(c); c.DiscoverySRV = "example.invalid" }, true},
+		"discovery and a list":   {restoreCommand, func(c *server.Config) { c.InitialCluster, c.DiscoverySRV = member.InitialCluster, "example.invalid" }, false},
+		"explicit import of one": {importCommand, func(c *server.Config) { c.InitialCluster = self }, false},
 		"drill":                  {restoreCommand, stranger, false},
 	} {
 		cfg := member
@@ -255,7 +230,7 @@ func TestImportIntoEtcdDirectory(t *testing.T) {
 		}
 		var want error
 		if c.changed {
-			want = ErrForeign
+			want = server.ErrForeign
 			noError(t, os.WriteFile(database, append(content, 0), 0o600), os.Chtimes(database, time.Unix(1, 0), time.Unix(1, 0)))
 		}
 		if err := startError(cfg); !errors.Is(err, want) {

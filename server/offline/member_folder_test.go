@@ -1,4 +1,4 @@
-package server
+package offline_test
 
 import (
 	"errors"
@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
 	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/datadir"
@@ -35,11 +36,11 @@ import (
 type folderMember struct {
 	*testing.T
 	datadir.Dirs
-	cfg Config
+	cfg server.Config
 }
 
 func newFolderMember(t *testing.T, separateWAL bool) *folderMember {
-	cfg := DefaultConfig()
+	cfg := server.DefaultConfig()
 	cfg.Name, cfg.DataDir, cfg.Logger = "n1", t.TempDir(), slog.New(slog.DiscardHandler)
 	cfg.InitialAdvertisePeerURLs = freeURL(t)
 	cfg.Seams.NewPorts = true
@@ -50,7 +51,7 @@ func newFolderMember(t *testing.T, separateWAL bool) *folderMember {
 }
 
 // listening returns the settings with unused ports, so that no start depends on the previous stop.
-func (m *folderMember) listening() Config {
+func (m *folderMember) listening() server.Config {
 	cfg, client := m.cfg, freeURL(m)
 	cfg.ListenClientURLs, cfg.AdvertiseClientURLs, cfg.ListenPeerURLs = client, client, freeURL(m)
 	return cfg
@@ -63,7 +64,7 @@ func (m *folderMember) dirs() offline.DataDirs {
 // serves starts the member, expects a value under the key k, and replaces the value.
 func (m *folderMember) serves(want, next string) {
 	m.Helper()
-	c := &cluster{t: m.T, configs: []Config{m.listening()}, members: make([]*Server, 1)}
+	c := &cluster{t: m.T, configs: []server.Config{m.listening()}, members: make([]*server.Server, 1)}
 	c.start(0)
 	defer c.stop()
 	c.ready(0)
@@ -143,7 +144,7 @@ func (m *folderMember) hasSetAside(want int) {
 
 func (m *folderMember) removeFolder() { noError(m.T, os.RemoveAll(m.Folder.Files)) }
 
-func etcdFolder(name string) string { return filepath.Join("offline", "datadir", "testdata", name) }
+func etcdFolder(name string) string { return filepath.Join("datadir", "testdata", name) }
 
 // addEtcdFiles copies a folder that etcd has written into the member folder.
 func (m *folderMember) addEtcdFiles(name string) {
@@ -291,7 +292,7 @@ var folderStories = map[string]func(m *folderMember){
 		if first, _, _ := strings.Cut(text, "`"); !strings.HasSuffix(first, "to keep Holdfast's data, run ") || !strings.Contains(text, "revisions jump") {
 			m.Fatal(text)
 		}
-		m.follow(m.refuses(ErrForeign)[0])
+		m.follow(m.refuses(server.ErrForeign)[0])
 		m.serves("old", "new")
 	},
 	"committed write only in etcd's WAL": func(m *folderMember) {
@@ -299,21 +300,21 @@ var folderStories = map[string]func(m *folderMember){
 		m.addEtcdFiles("stopped")
 		older, err := os.ReadFile(filepath.Join(etcdFolder("restored"), "snap", "db"))
 		noError(m.T, err, os.WriteFile(m.Database(), older, 0o600))
-		if command := m.refuses(ErrForeign)[0]; !strings.Contains(command, "--allow-missing-writes") {
+		if command := m.refuses(server.ErrForeign)[0]; !strings.Contains(command, "--allow-missing-writes") {
 			m.Errorf("%s would be refused", command)
 		}
 	},
 	"import into etcd's directory": func(m *folderMember) {
 		m.removeFolder()
 		m.addEtcdFiles("stopped")
-		m.refuses(ErrForeign)
+		m.refuses(server.ErrForeign)
 		_, err := offline.Import(m.cfg, m.Database(), offline.ImportOptions{Unchecked: true})
 		noError(m.T, err)
 		if got := contents(m.T, m.FS, m.Folder.Files); !maps.Equal(got, contents(m.T, m.FS, etcdFolder("stopped"))) {
 			m.Fatalf("the refusal or the import has changed etcd's folder: %v", got)
 		}
 		noError(m.T, os.Chmod(m.Database(), 0o660), os.Chtimes(m.Database(), time.Now(), time.Now()))
-		log := new(syncBuffer)
+		log := new(strings.Builder) // the handler serializes its writes, and the member has stopped before the read
 		m.cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 		m.serves("later", "new")
 		m.serves("new", "new")
@@ -359,7 +360,7 @@ var folderStories = map[string]func(m *folderMember){
 	},
 	"superblock copied after the WAL": func(m *folderMember) {
 		saved := m.TempDir()
-		c := &cluster{t: m.T, configs: []Config{m.listening()}, members: make([]*Server, 1)}
+		c := &cluster{t: m.T, configs: []server.Config{m.listening()}, members: make([]*server.Server, 1)}
 		c.start(0)
 		c.ready(0)
 		segments, err := filepath.Glob(filepath.Join(m.Folder.WAL, "*.wal"))
@@ -370,7 +371,8 @@ var folderStories = map[string]func(m *folderMember){
 			}
 		}
 		noError(m.T, err)
-		c.put("later")
+		_, err = c.client().Put(within(m, poll.Limit), "k", "later")
+		noError(m.T, err)
 		c.stop()
 		noError(m.T, os.Rename(filepath.Join(m.Folder.WAL, "super"), filepath.Join(saved, "super")), os.RemoveAll(m.Folder.WAL), os.Rename(saved, m.Folder.WAL))
 		if err := startError(m.listening()); !strings.Contains(fmt.Sprint(err), "copied while the member ran") {

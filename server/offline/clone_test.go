@@ -1,4 +1,4 @@
-package server
+package offline_test
 
 import (
 	"errors"
@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/offline"
 )
 
@@ -22,7 +23,7 @@ func TestCloneBesideRunningCluster(t *testing.T) {
 		t.Run("forced.json="+marker, func(t *testing.T) {
 			t.Parallel()
 			// On an empty directory, the flag only leaves its marker.
-			production := newCluster(t, 3, func(c *Config) { c.ForceNewCluster = marker != "none" && c.Name == "n3" })
+			production := newCluster(t, 3, func(c *server.Config) { c.ForceNewCluster = marker != "none" && c.Name == "n3" })
 			if marker == "released" {
 				noError(t, os.WriteFile(filepath.Join(production.configs[2].DataDir, "member", "forced.json"), []byte("{}"), 0o600))
 			}
@@ -59,7 +60,7 @@ func testClone(t *testing.T, production *cluster) {
 		t.Fatalf("at a member's client URL: %v", err)
 	}
 	cfg.AdvertiseClientURLs = client
-	staging := &cluster{t: t, configs: []Config{cfg}, members: make([]*Server, 1)}
+	staging := &cluster{t: t, configs: []server.Config{cfg}, members: make([]*server.Server, 1)}
 	var clusterID uint64
 	for round, force := range []bool{true, true, false, true} {
 		staging.configs[0].ForceNewCluster = force
@@ -90,7 +91,7 @@ func testClone(t *testing.T, production *cluster) {
 func TestCloneCrashAtEveryOperation(t *testing.T) {
 	t.Parallel()
 	m, before := newFolderMember(t, true), disk.NewMem()
-	original, err := offline.Import(onDisk(m.cfg, before), filepath.Join("offline", "datadir", "testdata", "stopped", "snap", "db"), offline.ImportOptions{Unchecked: true})
+	original, err := offline.Import(onDisk(m.cfg, before), filepath.Join("datadir", "testdata", "stopped", "snap", "db"), offline.ImportOptions{Unchecked: true})
 	noError(t, err, m.openOn(before))
 	for k, done := 1, false; !done; k++ {
 		killed := before.Clone()

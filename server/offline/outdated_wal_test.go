@@ -1,4 +1,4 @@
-package server
+package offline_test
 
 import (
 	"errors"
@@ -8,13 +8,14 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/offline"
 )
 
 func TestSoleMemberRefusesWrongWAL(t *testing.T) {
 	t.Parallel()
 	wal, copied := filepath.Join(t.TempDir(), "wal"), filepath.Join(t.TempDir(), "copy")
-	c := newCluster(t, 1, func(cfg *Config) { cfg.WALDir = wal })
+	c := newCluster(t, 1, func(cfg *server.Config) { cfg.WALDir = wal })
 	c.halt(0)
 	noError(t, os.CopyFS(copied, os.DirFS(wal)))
 	c.start(0)
