@@ -86,7 +86,20 @@ func cutPackage(path string, data []byte) ([]byte, error) {
 	if full.Name() == "main" || strings.Contains(path+"/", "/internal/") {
 		return nil, nil
 	}
+	if exportsGenerics(full) {
+		return data, nil // the cutter can't copy type parameters
+	}
 	var b bytes.Buffer
 	err = gcexportdata.Write(&b, token.NewFileSet(), newCutter(full).cut())
 	return b.Bytes(), err
+}
+
+func exportsGenerics(p *types.Package) bool {
+	for _, name := range p.Scope().Names() {
+		t, ok := p.Scope().Lookup(name).Type().(interface{ TypeParams() *types.TypeParamList })
+		if ok && token.IsExported(name) && t.TypeParams().Len() > 0 {
+			return true
+		}
+	}
+	return false
 }
