@@ -26,6 +26,7 @@ func TestArchivesOfReleases(t *testing.T) {
 		{"af90b8d3", "31081054822998", keysOfaf90b8d3},
 		{"0c0cedc7", "31081054823004", keysOf0c0cedc7},
 		{"2df0863d", "31081054823009", keysOf2df0863d},
+		{"cabfad24", "31081054823014", keysOfcabfad24},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			name, dir := filepath.Join("testdata", "archives", c.commit), t.TempDir()
@@ -61,6 +62,7 @@ func TestDataUpgradedByReleases(t *testing.T) {
 		{"af90b8d3", 31081054822998, 4070917887, keysOfaf90b8d3},
 		{"0c0cedc7", 31081054823004, 1997103420, keysOf0c0cedc7},
 		{"2df0863d", 31081054823009, 2037659174, keysOf2df0863d},
+		{"cabfad24", 31081054823014, 1600902840, keysOfcabfad24},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			member := newMember(t)
@@ -119,6 +121,7 @@ var (
 	keysOfaf90b8d3 = numberedKeys{294, "0.8-c", "0.8"}
 	keysOf0c0cedc7 = numberedKeys{293, "0.9-c", "0.9"}
 	keysOf2df0863d = numberedKeys{293, "0.10-c", "0.10"}
+	keysOfcabfad24 = numberedKeys{293, "0.11-c", "0.11"}
 )
 
 func wantNumberedKeys(t *testing.T, member *proc.Member, want numberedKeys) {

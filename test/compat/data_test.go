@@ -27,6 +27,7 @@ const advertised = "http://127.0.0.1:1"
 // storedReleases lists the commits of all releases, oldest first. The files of each release must open in every build.
 var storedReleases = []string{
 	"7d82ccf", "7399a92", "916dbc68", "406f07d2", "302dcab5", "75b31be2", "1ffe4fa5", "af90b8d3", "0c0cedc7", "2df0863d",
+	"cabfad24",
 }
 
 // TestDataOfReleases opens data directories that releases have written, and wants all that is in them: at the first
@@ -44,7 +45,7 @@ func TestDataOfReleases(t *testing.T) {
 			}
 			for _, which := range starts {
 				if which == "rollback" {
-					rollBack(t, member)
+					member.SetBinary(releasedBinary(t))
 				}
 				start(t, member)
 				wantDescribed(t, member, name+".txt", which)

@@ -13,6 +13,7 @@
 //	routes.txt            HTTP paths, with the response to a plain request
 //	methods.txt           gRPC methods
 //	metrics.txt           metrics with types and labels
+//	scenarios/            the simulator's scenario files
 //	program/              a program that uses the packages
 //
 // Remove a line from these records, or list a name in intendedChanges, only if users gain. If the release's manual shows
@@ -24,7 +25,7 @@
 //	            also a directory that 0.3 restored, and directories that several releases wrote in turn
 //	clusters/   the data directories of three stopped members, from 0.2 and from 0.9
 //	archives/   continuous backups whose follower was killed, and their lists of changes
-//	scenarios/  the simulator's scenario files
+//	layouts/    data directories in each state in which 0.10 could leave the older layout (see layout_test.go)
 //
 // The tests of mixed clusters build the last release from the repository's history, once, into the user's cache
 // directory. They are skipped in a shallow clone. No test builds an earlier release.
@@ -38,8 +39,8 @@
 //	go tool -modfile=internal/tools/go.mod apidiff -m -w FILE github.com/holdfast-db/holdfast
 //	go run -C internal/tools ./exported FILE ../../test/compat/testdata/exported/COMMIT.zip
 //
-// Then make COMMIT the entry of proc.Releases, and append it to storedReleases. Delete the previous file in exported/, and
-// empty intendedChanges. If the archive format has changed, also add an archive. Review the diff for removals.
+// Then make COMMIT the entry of proc.Releases, and append it to storedReleases. Delete the previous files in exported/ and
+// scenarios/, and empty intendedChanges. If the archive format has changed, also add an archive. Review the diff for removals.
 //
 // HOLDFAST_BIN=PATH runs the tests against another build of the server. With that variable, TestWriteCluster stores a
 // cluster of any release.

@@ -14,20 +14,15 @@ import (
 
 const module = "github.com/holdfast-db/holdfast"
 
-// intendedChanges lists by package the only names that may differ from the last release. That release's manual shows none
-// of the removed names.
+// intendedChanges lists by package the only names that may differ from the last release. The examples of that release's
+// manual use none of them.
 var intendedChanges = map[string]string{
-	"mvcc": "(*Store).BytesInUse (*View).BytesInUse",
-	"raft": "Boot (*Node).HoldFounding PeerReport.LacksPriorities PeerReport.ReadsLineage PeerReport.ReadsUnsynced PeerReport.Resumed",
-	"server": `Config TLS
-		CheckGates CheckURLs ClusterID GateHelp MachineAddress MemberID NewMemberID TickMS
-		ArchivePoint CheckData DamagedPlace DataCheck DataDirs DataMends DataNeedsCluster DataNeedsOperator DataStarts
-		DataVerdict ErrBadSnapshot ErrLoss ErrMissingWrites ErrRunning FindData Import ImportOptions ImportSnapshot Imported
-		LogCheck PlanRecovery Recover RecoverOptions RecoverWith Recovery RehearseImport RestoreSnapshot RestoreSnapshotWith
-		Restored Salvage SalvageOptions SalvageResult SetDataAside SnapshotCheck SnapshotSummary VerifySnapshot`,
-	"sim":           "What Who Plan.Faults Plan.NewerFaults",
-	"transport":     "Hello.ClaimsLocks Hello.ReadsUnsynced Hello.TakesAnswers",
-	"transport/tcp": "PeerStats.ClaimsLocks",
+	"raft": `Life Message.Life FenceNotice.Life (*Node).Life
+		PeerMark (*Node).PeerMarks DiskState.Peers Fence.Mark FenceNotice.Mark
+		(*Node).SetNoRoom (*Node).ShortOfRoom (*Node).OthersSuffice PeerReport.ReadsConfirmations`,
+	"transport/tcp": "Config.Mark",
+	"wal": `ErrAmnesiac (*Log).TakeBackStart Floor SuperRow.Floor
+		PeerMark (*Log).SetPeers Recovered.Peers Remembered SuperRow.Peers`,
 }
 
 // TestExportedNamesStay compares the packages that library.md offers with the last release: a program that imports them
@@ -38,7 +33,7 @@ func TestExportedNamesStay(t *testing.T) {
 	for _, change := range incompatible(t, filepath.Join("testdata", "exported", proc.Releases[0]+".zip"), "../..", module) {
 		pkg, name := subjectOf(change)
 		intended := slices.Contains(strings.Fields(intendedChanges[pkg]), name)
-		if slices.Contains(offered, pkg) && !intended && !onlyAliased(change) {
+		if slices.Contains(offered, pkg) && !intended {
 			t.Errorf("%s\n\tPrograms use this name as it was released. Restore the name, or add an upgrade step to "+
 				"docs/reference/releases.md and list the name in intendedChanges.", change)
 		}
@@ -67,14 +62,6 @@ func subjectOf(change string) (pkg, name string) {
 	subject = strings.TrimPrefix(subject, "package "+module+"/")
 	pkg, name, _ = strings.Cut(strings.TrimPrefix(subject, "./"), ".")
 	return pkg, name
-}
-
-// onlyAliased reports whether a declaration differs only in that server.Config has become an alias of settings.Config.
-// TestConfigFieldsStay compares that type's fields.
-func onlyAliased(change string) bool {
-	_, types, _ := strings.Cut(change, ": changed from ")
-	was, now, _ := strings.Cut(types, " to ")
-	return strings.Contains(was, "Config") && was == strings.ReplaceAll(now, "/server/settings.Config", "/server.Config")
 }
 
 // incompatible asks apidiff what programs could miss in the module in dir.
@@ -106,7 +93,7 @@ func apidiff(t *testing.T, dir string, args ...string) string {
 	return string(out)
 }
 
-// Two packages of a module as it was released and as it is: of what has changed, apidiff must find all that breaks a
+// The packages of a module as it was released and as it is: of what has changed, apidiff must find all that breaks a
 // program, and nothing else.
 const (
 	releasedOne = `package one
@@ -125,6 +112,8 @@ import "example.com/m/one"
 type Holder struct { Field one.Kept }
 func Use(one.Kept) {}
 func Other(one.Away) {}`
+	generic = `package generic
+func First[T any](list []T) T { return list[0] }`
 	todayOne = `package one
 import "example.com/m/internal/inner"
 type Kept struct{ Name string; Added int; secret []int }
@@ -158,6 +147,7 @@ func TestBrokenNamesAreFound(t *testing.T) {
 	write("go.mod", "module example.com/m\n\ngo 1.27\n")
 	write("one/one.go", releasedOne)
 	write("two/two.go", releasedTwo)
+	write("generic/generic.go", generic)
 	full, released := filepath.Join(dir, "full.zip"), filepath.Join(dir, "released.zip")
 	apidiff(t, dir, "-m", "-w", full, "example.com/m")
 	if out, err := exec.Command("go", "run", "-C", "../../internal/tools", "./exported", full, released).CombinedOutput(); err != nil {

@@ -1,7 +1,9 @@
 package compat
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -12,69 +14,92 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/vfs"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
-// olderMember is a stopped sole member whose directory the last release has written. Its key k is "old".
+// olderMember is a stopped sole member whose directory release 0.10 has written.
 type olderMember struct {
 	*testing.T
 	*proc.Member
-	folder, release string
-	flags           []string
+	folder string
+	flags  []string
 }
 
 // etcdFolders has folders of etcd's. In "restored" the key k is "v", and in "stopped" it is "later".
 var etcdFolders = filepath.Join("..", "..", "server", "offline", "datadir", "testdata")
 
-// TestOlderLayout upgrades directories in each state in which the last release can leave them.
+// recordedRoot is the directory in which the archives of testdata/layouts were written. An archive has the data directory
+// "data", and "wal" if the member had a --wal-dir. The key k is "old", unless the list says otherwise.
+//
+//	served               0.10 has served, and was stopped
+//	served-wal-dir       the same, with --wal-dir
+//	served-twice         served, after another start
+//	wal-in-folder        the same as served, with --wal-dir=DIR/member/wal
+//	recovered            served, after holdfast recover of 0.10
+//	etcdutl-restored     served, after 0.10 has started on etcdutl's folder, and has served again
+//	imported             0.10 has imported etcd's database in etcd's own directory, and has served
+//	snapshot-restore     the output of holdfast snapshot restore of 0.10, in which k is "later"
+//	both                 0.11 has moved served, and has set k to "upgraded"; without the marker, 0.10 has then served another store
+//	rolled-back          0.11 has moved served, and 0.10 has served with rollbackFlags, and has set k to "rolled back"
+//	rolled-back-wal-dir  the same for served-wal-dir
+//	rolled-back-early    0.11 has moved served, but has refused a wrong --wal-dir; 0.10 has then served with rollbackFlags
+const recordedRoot = "/tmp/holdfast-layout"
+
+// TestOlderLayout upgrades directories in each state in which release 0.10 can leave them.
 func TestOlderLayout(t *testing.T) {
 	t.Parallel()
 	for name, story := range olderLayoutStories {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := &olderMember{T: t, Member: newMember(t), release: releasedBinary(t)}
+			m := &olderMember{T: t, Member: newMember(t)}
 			m.folder = filepath.Join(m.DataDir, "member")
-			if strings.HasSuffix(name, "--wal-dir") {
-				m.flags = []string{"--wal-dir=" + t.TempDir()}
-			}
-			m.serves(m.release, "", "old")
-			story(m)
+			m.load(story.archive)
+			story.play(m)
 		})
 	}
 }
 
-var olderLayoutStories = map[string]func(m *olderMember){
-	"rollback and next upgrade":            rollBackAndUpgrade,
-	"rollback and next upgrade, --wal-dir": rollBackAndUpgrade,
-	"pending reset":                        pendingReset,
-	"pending reset, --wal-dir":             pendingReset,
-	"rollback after a refused first start": func(m *olderMember) {
+var olderLayoutStories = map[string]struct {
+	archive string
+	play    func(m *olderMember)
+}{
+	"upgrade":                           {"served", plainUpgrade},
+	"upgrade, --wal-dir":                {"served-wal-dir", plainUpgrade},
+	"pending reset":                     {"served", pendingReset},
+	"pending reset, --wal-dir":          {"served-wal-dir", pendingReset},
+	"rolled back":                       {"rolled-back", upgradeAfterRollback},
+	"rolled back, --wal-dir":            {"rolled-back-wal-dir", upgradeAfterRollback},
+	"rollback's settings":               {"rolled-back", upgradeWithRollbackFlags},
+	"rollback's settings, --wal-dir":    {"rolled-back-wal-dir", upgradeWithRollbackFlags},
+	"rolled back after a refused start": {"rolled-back-early", plainUpgrade},
+	"refused first start": {"served", func(m *olderMember) {
 		m.SetExtra("--wal-dir=" + m.TempDir())
-		m.refusal(serverBinary)
-		m.SetExtra("--data-dir=" + m.folder)
-		m.refusal(m.release)
-		m.flags = m.rollbackFlags()
-		m.serves(m.release, "old", "old")
-	},
-	"restore during a rollback": func(m *olderMember) {
+		m.refusal()
 		m.upgraded("old")
-		m.flags = m.rollbackFlags()
-		m.serves(m.release, "upgraded", "old")
+	}},
+	"restore during a rollback": {"rolled-back", func(m *olderMember) {
 		nested := filepath.Join(m.folder, "member")
 		must(m.T, os.RemoveAll(nested))
 		must(m.T, os.Rename(m.restoreElsewhere(), nested))
-		m.follow(m.refusal(serverBinary))
+		m.flags = m.rollbackFlags()
+		m.SetExtra(m.flags...)
+		m.follow(m.refusal())
+		m.upgraded("rolled back")
+	}},
+	"start with a wrong flag beside a running member": {"served", func(m *olderMember) {
+		lock, err := wal.Lock(vfs.OS(), m.DataDir) // the lock of a running member of 0.10
+		must(m.T, err)
+		before := m.files()
+		m.SetExtra("--wal-dir=" + m.TempDir())
+		m.refusal()
+		if !maps.Equal(m.files(), before) {
+			m.Fatal("the refused start has changed the directory")
+		}
+		must(m.T, lock.Close())
 		m.upgraded("old")
-	},
-	"start with a wrong flag beside the running release": func(m *olderMember) {
-		start(m.T, m.Member)
-		second := newMember(m.T)
-		second.SetExtra("--data-dir="+m.DataDir, "--wal-dir="+m.TempDir())
-		(&olderMember{T: m.T, Member: second}).refusal(serverBinary)
-		stop(m.T, m.Member)
-		m.serves(m.release, "old", "old")
-	},
-	"commands read and move nothing": func(m *olderMember) {
-		m.command(m.release, "recover", m.DataDir)
+	}},
+	"commands read and move nothing": {"recovered", func(m *olderMember) {
 		before := m.files()
 		m.command(serverBinary, "check", m.DataDir)
 		m.command(serverBinary, "salvage", filepath.Join(m.DataDir, "before-recovery", "1"), filepath.Join(m.TempDir(), "old.db"))
@@ -86,103 +111,89 @@ var olderLayoutStories = map[string]func(m *olderMember){
 		m.upgraded("old")
 		m.listsSetAside(true)
 		m.command(serverBinary, "check", filepath.Join(m.folder, "before-recovery", "1"))
-	},
-	"a command cancels a pending reset": func(m *olderMember) {
+	}},
+	"a command cancels a pending reset": {"served", func(m *olderMember) {
 		must(m.T, os.RemoveAll(m.folder))
 		m.command(serverBinary, "recover", m.DataDir)
 		m.upgraded("old")
-	},
-	"pending restore of etcdutl": func(m *olderMember) {
+	}},
+	"pending restore of etcdutl": {"served", func(m *olderMember) {
 		m.replaceFolder(filepath.Join(etcdFolders, "restored"))
 		m.upgraded("v")
 		m.listsSetAside(true)
-	},
-	"completed restore of etcdutl": func(m *olderMember) {
-		m.replaceFolder(filepath.Join(etcdFolders, "restored"))
-		m.serves(m.release, "v", "old")
+	}},
+	"completed restore of etcdutl": {"etcdutl-restored", func(m *olderMember) {
 		m.upgraded("old")
-	},
-	"pending snapshot restore": func(m *olderMember) {
+	}},
+	"pending snapshot restore": {"served", func(m *olderMember) {
 		m.replaceFolder(m.restoreElsewhere())
 		m.upgraded("later")
 		m.listsSetAside(true)
-	},
-	"a command cancels a pending snapshot restore": func(m *olderMember) {
+	}},
+	"a command cancels a pending snapshot restore": {"served", func(m *olderMember) {
 		m.replaceFolder(m.restoreElsewhere())
 		m.command(serverBinary, "recover", m.DataDir)
 		m.upgraded("old")
-	},
-	"snapshot restore that has never started": func(m *olderMember) {
-		must(m.T, os.RemoveAll(m.DataDir))
-		must(m.T, os.Rename(filepath.Dir(m.restoreElsewhere()), m.DataDir))
+	}},
+	"snapshot restore that has never started": {"snapshot-restore", func(m *olderMember) {
 		m.upgraded("later")
 		m.listsSetAside(false)
-	},
-	"import into etcd's directory": func(m *olderMember) {
-		must(m.T, os.RemoveAll(m.DataDir))
-		m.replaceFolder(filepath.Join(etcdFolders, "stopped"))
-		m.command(m.release, "import", filepath.Join(m.folder, "snap", "db"), "--skip-hash-check", "--data-dir="+m.DataDir, "--name=n1", "--initial-advertise-peer-urls="+advertised)
-		m.serves(m.release, "later", "old")
+	}},
+	"import into etcd's directory": {"imported", func(m *olderMember) {
 		m.upgraded("old")
 		m.command(serverBinary, "import", "--dry-run", "--skip-hash-check", filepath.Join(m.folder, "etcd-1", "member", "snap", "db"), "--data-dir="+m.TempDir())
-	},
-	"etcd has run since": func(m *olderMember) {
+	}},
+	"etcd has run since": {"served", func(m *olderMember) {
 		must(m.T, os.CopyFS(m.folder, os.DirFS(filepath.Join(etcdFolders, "stopped"))))
-		m.follow(m.refusal(serverBinary))
+		m.follow(m.refusal())
 		m.upgraded("old")
-	},
-	"backup of the folder alone": func(m *olderMember) {
-		saved := filepath.Join(m.TempDir(), "member")
-		must(m.T, os.CopyFS(saved, os.DirFS(m.folder)))
-		m.serves(m.release, "old", "old")
+	}},
+	"backup of the folder alone": {"served-twice", func(m *olderMember) {
+		saved := filepath.Join(m.unpacked("served"), "data", "member")
 		m.replaceFolder(saved)
-		m.follow(m.refusal(serverBinary))
+		m.follow(m.refusal())
 		m.upgraded("old")
 		m.replaceFolder(saved)
-		m.follow(m.refusal(serverBinary))
+		m.follow(m.refusal())
 		m.upgraded("")
-	},
-	"both layouts have data": func(m *olderMember) {
+	}},
+	"both layouts have data": {"both", func(m *olderMember) {
+		m.follow(m.refusal())
+		m.serves("upgraded", "old")
+	}},
+	"WAL in the folder, and the flag dropped": {"wal-in-folder", func(m *olderMember) {
 		m.upgraded("old")
-		must(m.T, os.RemoveAll(filepath.Join(m.folder, "holdfast.json")))
-		m.serves(m.release, "", "other")
-		m.follow(m.refusal(serverBinary))
-		m.serves(serverBinary, "upgraded", "old")
-	},
-	"WAL in the folder, and the flag dropped": func(m *olderMember) {
-		must(m.T, os.RemoveAll(m.DataDir))
-		m.flags = []string{"--wal-dir=" + filepath.Join(m.folder, "wal")}
-		m.serves(m.release, "", "old")
-		m.flags = nil
-		m.upgraded("old")
-	},
-	"folder on another volume": func(m *olderMember) {
+	}},
+	"folder on another volume": {"served", func(m *olderMember) {
 		volume := filepath.Join(m.TempDir(), "volume")
 		must(m.T, os.Rename(m.folder, volume))
 		must(m.T, os.Symlink(volume, m.folder))
 		m.upgraded("old")
 		m.command(serverBinary, "check", volume)
-	},
+	}},
 }
 
-func rollBackAndUpgrade(m *olderMember) {
+func plainUpgrade(m *olderMember) {
 	m.upgraded("old")
-	before := m.files()
-	m.refusal(m.release)
-	if !maps.Equal(m.files(), before) {
-		m.Fatal("the refused release has changed the directory")
-	}
-	own := m.flags
-	rolledBack := append(m.rollbackFlags(), own...)
-	for _, next := range [][]string{rolledBack, own} { // the settings of the next upgrade
-		m.flags = rolledBack
-		m.serves(m.release, "upgraded", "rolled back")
-		m.flags = next
-		m.upgraded("rolled back")
-	}
 	m.listsSetAside(false)
 }
 
+func upgradeAfterRollback(m *olderMember) {
+	m.upgraded("rolled back")
+	m.listsSetAside(false)
+}
+
+// upgradeWithRollbackFlags keeps the settings of the rollback for the upgrade, and then returns to the original settings.
+func upgradeWithRollbackFlags(m *olderMember) {
+	own := m.flags
+	m.flags = append(m.rollbackFlags(), own...)
+	m.upgraded("rolled back")
+	m.flags = own
+	m.upgraded("upgraded")
+	m.listsSetAside(false)
+}
+
+// rollbackFlags returns the settings with which release 0.10 served data that 0.11 had moved.
 func (m *olderMember) rollbackFlags() []string {
 	return []string{"--data-dir=" + m.folder, "--wal-dir=" + filepath.Join(m.folder, "wal")}
 }
@@ -193,10 +204,38 @@ func pendingReset(m *olderMember) {
 	m.listsSetAside(true)
 }
 
-// serves starts a binary, expects a value under the key k, and replaces the value.
-func (m *olderMember) serves(binary, want, next string) {
+// load gives the member the directories of an archive.
+func (m *olderMember) load(archive string) {
+	root := m.unpacked(archive)
+	must(m.T, os.RemoveAll(m.DataDir))
+	must(m.T, os.Rename(filepath.Join(root, "data"), m.DataDir))
+	if strings.HasSuffix(archive, "-wal-dir") {
+		m.flags = []string{"--wal-dir=" + filepath.Join(root, "wal")}
+	}
+}
+
+// unpacked returns a directory with the files of an archive. A member's notes name its directories by their absolute
+// paths, so those paths are replaced with the test's.
+func (m *olderMember) unpacked(archive string) (root string) {
+	root = m.TempDir()
+	must(m.T, unpack(filepath.Join("testdata", "layouts", archive+".tar.zst"), root))
+	must(m.T, filepath.WalkDir(root, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() || filepath.Ext(name) != ".json" {
+			return err
+		}
+		note, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		note = bytes.ReplaceAll(note, []byte(recordedRoot+"/data"), []byte(m.DataDir))
+		return os.WriteFile(name, bytes.ReplaceAll(note, []byte(recordedRoot), []byte(root)), 0o600)
+	}))
+	return root
+}
+
+// serves starts the member, expects a value under the key k, and replaces the value.
+func (m *olderMember) serves(want, next string) {
 	m.Helper()
-	m.SetBinary(binary)
 	m.SetExtra(m.flags...)
 	start(m.T, m.Member)
 	client := connect(m.T, m.ClientURL, "", "")
@@ -221,8 +260,8 @@ func (m *olderMember) serves(binary, want, next string) {
 // upgraded expects a value from the current build, a later write after a restart, and all of Holdfast's files in the folder.
 func (m *olderMember) upgraded(want string) {
 	m.Helper()
-	m.serves(serverBinary, want, "upgraded")
-	m.serves(serverBinary, "upgraded", "upgraded")
+	m.serves(want, "upgraded")
+	m.serves("upgraded", "upgraded")
 	entries, err := os.ReadDir(m.DataDir)
 	must(m.T, err)
 	for _, e := range entries {
@@ -232,14 +271,13 @@ func (m *olderMember) upgraded(want string) {
 	}
 }
 
-// refusal expects that a binary exits, and returns its last line.
-func (m *olderMember) refusal(binary string) string {
+// refusal expects that the member exits, and returns its last line.
+func (m *olderMember) refusal() string {
 	m.Helper()
-	m.SetBinary(binary)
 	must(m.T, m.Start())
 	eventually(m.T, func(context.Context) error {
 		if m.Running() {
-			return fmt.Errorf("%s still runs", binary)
+			return errors.New("the member still runs")
 		}
 		return nil
 	})
@@ -274,12 +312,9 @@ func (m *olderMember) replaceFolder(with string) {
 	must(m.T, os.CopyFS(m.folder, os.DirFS(with)))
 }
 
-// restoreElsewhere returns the folder of the release's "snapshot restore", in which the key k is "later".
+// restoreElsewhere returns the folder of a "snapshot restore" by release 0.10, in which the key k is "later".
 func (m *olderMember) restoreElsewhere() string {
-	dir := filepath.Join(m.TempDir(), "restored")
-	m.command(m.release, "snapshot", "restore", filepath.Join(etcdFolders, "stopped", "snap", "db"), "--skip-hash-check",
-		"--data-dir="+dir, "--name=n1", "--initial-advertise-peer-urls="+advertised)
-	return filepath.Join(dir, "member")
+	return filepath.Join(m.unpacked("snapshot-restore"), "data", "member")
 }
 
 // files returns the size and the time of the last write of each file in the data directory.

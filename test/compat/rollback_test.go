@@ -7,20 +7,7 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
-
-// rollBack gives a member the last release, with the settings of docs/upgrade.md.
-func rollBack(t *testing.T, m *proc.Member) {
-	m.SetBinary(releasedBinary(t))
-	m.SetExtra("--data-dir="+m.DataDir+"/member", "--wal-dir="+m.DataDir+"/member/wal")
-}
-
-func upgrade(_ *testing.T, m *proc.Member) {
-	m.SetBinary(serverBinary)
-	m.SetExtra()
-}
 
 // TestReversibleUpgrade upgrades a cluster under load, rolls it back, and upgrades it again. In each mixed cluster, a
 // member loses its disk and rejoins through peers that run the other version.
@@ -29,17 +16,15 @@ func TestReversibleUpgrade(t *testing.T) {
 	cluster := startReleasedCluster(t)
 	lineage := awaitLineage(t, cluster.Members, "")
 	finish := keepWriting(t, cluster, "load")
-	for _, install := range []func(*testing.T, *proc.Member){upgrade, rollBack, upgrade} {
+	for _, binary := range []string{serverBinary, releasedBinary(t), serverBinary} {
 		first := cluster.Members[0]
 		must(t, first.Kill())
 		must(t, first.Wipe())
-		install(t, first)
+		first.SetBinary(binary)
 		start(t, first)
 		awaitPage(t, first.ClientURL+"/readyz", "ok")
 		for _, m := range cluster.Members[1:] {
-			stop(t, m)
-			install(t, m)
-			start(t, m)
+			restartWith(t, m, binary)
 		}
 	}
 	wantIntact(t, cluster, lineage, "load", finish())
@@ -56,11 +41,7 @@ func TestReleaseOpensInstalledData(t *testing.T) {
 			must(t, os.CopyFS(filepath.Join(member.DataDir, "member"), os.DirFS(etcd)))
 		}
 		run(t, nil, command, filepath.Join(etcd, "snap", "db"), "--skip-hash-check", "--data-dir", member.DataDir, "--name=n1", "--initial-advertise-peer-urls="+advertised)
-		if command == "import" {
-			member.SetBinary(releasedBinary(t)) // the data is beside etcd's folder until a start of this release
-		} else {
-			rollBack(t, member)
-		}
+		member.SetBinary(releasedBinary(t))
 		start(t, member)
 		client := connect(t, member.ClientURL, "", "")
 		eventually(t, func(ctx context.Context) error {

@@ -23,9 +23,7 @@ func TestTokensInMixedCluster(t *testing.T) {
 	tokens := []string{loginAt(t, upgraded), loginAt(t, old)}
 	expectAccepted(t, cluster, tokens)
 	restartWith(t, old, serverBinary)
-	stop(t, upgraded)
-	rollBack(t, upgraded)
-	start(t, upgraded)
+	restartWith(t, upgraded, releasedBinary(t))
 	expectAccepted(t, cluster, tokens)
 }
 

@@ -32,25 +32,12 @@ func TestRollingUpgrade(t *testing.T) {
 // TestFoundersOfBothReleases creates a cluster whose members run both releases, and completes the upgrade under load.
 func TestFoundersOfBothReleases(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		released int // this many members, from the first on, run the last release
-		early    int // this many members serve before the others start, as the last release allows
-	}{
-		"one of the last release":             {released: 1},
-		"two of the last release":             {released: 2},
-		"two of the last release start first": {released: 2, early: 2},
-	} {
+	for name, released := range map[string]int{"one of the last release": 1, "two of the last release": 2} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cluster := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 3})
-			for _, m := range cluster.Members[:c.released] {
+			for _, m := range cluster.Members[:released] {
 				m.SetBinary(releasedBinary(t))
-			}
-			for _, m := range cluster.Members[:c.early] {
-				must(t, m.Start())
-			}
-			for _, m := range cluster.Members[:c.early] {
-				awaitPage(t, m.ClientURL+"/readyz", "ok")
 			}
 			cluster.StartAllForTest(t)
 			lineage := awaitLineage(t, cluster.Members, "")
@@ -60,7 +47,7 @@ func TestFoundersOfBothReleases(t *testing.T) {
 				makeLeader(t, cluster, m)
 				replaceDisk(t, cluster, m)
 			}
-			for _, m := range cluster.Members[:c.released] {
+			for _, m := range cluster.Members[:released] {
 				restartWith(t, m, serverBinary)
 			}
 			wantEqualHashes(t, cluster.Members, "")

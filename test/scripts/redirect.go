@@ -23,6 +23,7 @@ var redirections = []struct {
 	{regexp.MustCompile(`10\.0\.0\.\d:2380\b`), `$$FREE2`},
 	{regexp.MustCompile(`127\.0\.0\.1:2381\b`), `$$CLIENT1`},
 	{regexp.MustCompile(`^(holdfast (?:put|register).* \S+) 10\.0\.0\.\d:(80|5432)\b`), `$1 up`},
+	{regexp.MustCompile(`--check 'curl [^']*'`), `--check true`},
 	{regexp.MustCompile(`^VISUAL='code `), `VISUAL='./editor `},
 	{regexp.MustCompile(`^holdfast restore \S+/archive`), `$0 --allow-fewer-members`},
 	{regexp.MustCompile(`--hosts \S+`), `--hosts first,second`},

@@ -8,7 +8,7 @@ import (
 )
 
 // Number is the release that this source is, or will become. CONTRIBUTING.md has the steps of a release.
-const Number = "0.11.0"
+const Number = "0.12.0"
 
 // Commit returns the commit of this binary, or "" if it is unknown, and whether the checkout had uncommitted changes.
 func Commit() (commit string, changed bool) {

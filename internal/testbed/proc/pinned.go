@@ -73,7 +73,7 @@ var ErrNoCommit = errors.New("proc: the commit is not in this clone")
 
 // Releases lists the released commits that checks build and compare with. Only the last release is promised to work
 // beside this build, so the list has one entry.
-var Releases = []string{"2df0863d"}
+var Releases = []string{"cabfad24"}
 
 // Released returns the path of Holdfast as it was at a commit, which must be given by its hash.
 func Released(ctx context.Context, commit string) (string, error) {

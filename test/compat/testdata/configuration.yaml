@@ -35,7 +35,7 @@ client-crl-file: ""
 self-signed-cert-validity: 1
 peer-crl-file: ""
 cipher-suites: ""
-cors: "*"
+cors: ""
 host-whitelist: "*"
 tls-min-version: "TLS1.2"
 tls-max-version: ""
@@ -67,6 +67,7 @@ unsafe-no-fsync: false
 hardened: false
 rejoin: ""
 peer-relay: true
+peer-admit: ""
 vouch-peer-url: ""
 leader-priority: 0
 force-failover-id: ""
@@ -80,7 +81,7 @@ scrub-interval: "24h0m0s"
 learner-watch: false
 response-memory-bytes: 536870912
 memory-limit-bytes: 0
-nospace-auto-disarm-percent: 0
+nospace-auto-disarm-percent: 80
 enable-v3alpha: false
 socket-options:
   reuse-port: false

@@ -206,13 +206,9 @@ func upgrade(t *trial) {
 	t.restartPackaged(l)
 
 	t.run("dpkg --force-confold --install " + programs + OldPackage)
-	_, err := execute(0, "systemctl restart "+memberUnit)
-	t.require(err != nil, "the last release has started on the moved data")
-	t.writeFile(settingsFile, strings.Replace(settings, stateDir, stateDir+"/member\nwal-dir: "+stateDir+"/member/wal", 1))
 	t.restartPackaged(l)
 
 	t.run("dpkg --force-confold --install " + programs + Package)
-	t.writeFile(settingsFile, settings)
 	t.restartPackaged(l)
 	t.keep(l)
 }

@@ -26,7 +26,7 @@ make_data() {
 
 set_data_aside() {
 	holdfast recover --set-aside var/lib/holdfast
-	for dir in var/lib/holdfast{,/member,/member/wal}; do # the release and the current build have different layouts
+	for dir in var/lib/holdfast/member{,/wal}; do
 		[ ! -d $dir/before-recovery ] || mv $dir/before-recovery $dir/set-aside
 	done
 	holdfast import backup.db --name n1 --data-dir var/lib/holdfast
