@@ -76,7 +76,7 @@ func newKeys(stored peering.StoredKeys, others ...string) *peering.Keyring {
 // connect returns the outcome of a dial of the member to at url. The acceptor's Hello counts as success.
 func (s *stranger) connect(t *testing.T, to uint64, url string) error {
 	client, roster := s.client(t, url)
-	hello := transport.Hello{Cluster: roster.Cluster, From: s.id, Incarnation: 1, Nonce: 1, ElectionMicros: 1e6, History: roster.History.Encode()}
+	hello := transport.Hello{Cluster: roster.Cluster, From: s.id, Incarnation: 1, Nonce: 1, ReadsConfirmations: true, ElectionMicros: 1e6, History: roster.History.Encode()}
 	for _, bound := range roster.History.Bound {
 		if bound.Member == s.id {
 			hello.Incarnation = bound.Incarnation

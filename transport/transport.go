@@ -139,8 +139,8 @@ type Hello struct {
 	// only if ElectionMicros is not 0.
 	Priority       int32
 	ElectionMicros uint64
-	// ReadsConfirmations means that the sender accepts a KindForward frame with a raft.Confirmation, which release 0.10
-	// rejects.
+	// ReadsConfirmations means that the sender accepts a KindForward frame with a raft.Confirmation. Every member
+	// sets this flag, and refuses a peer without it, because such a peer runs release 0.10 or older.
 	ReadsConfirmations bool
 	// Challenge, if not zero, asks the acceptor for a KindProof frame. Only a dialer sets it.
 	Challenge Challenge

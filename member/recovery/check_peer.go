@@ -62,7 +62,7 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 // returns the reason to refuse the peer, or nil to accept it. If the returned event is not nil, the driver must
 // deliver it to the replica before any of the peer's frames, and must do so even if the peer is refused.
 func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal, replica.Event) {
-	if peer.ElectionMicros == 0 || peer.History == "" {
+	if !peer.ReadsConfirmations || peer.ElectionMicros == 0 || peer.History == "" {
 		return &transport.Refusal{Code: transport.RefusedVersion, Reason: tooOld(peer.From)}, nil
 	}
 	history, err := DecodeHistory(peer.History)
@@ -100,12 +100,11 @@ func Alone(st *raft.Status) bool {
 	return len(members) == 1 && members[0].ID == st.ID && members[0].Incarnation == st.Incarnation && st.Config.At.Index <= st.Commit
 }
 
-// tooOld is the reason to refuse a peer of release 0.7 or older, whose Hello has no election timeout. Such a peer lacks
-// rules that this member relies on: a Campaign call at release 0.4, for example, could make a second leader of its
-// election. A Hello doesn't tell releases 0.8 and 0.9 from 0.10.
+// tooOld is the reason to refuse a peer of release 0.10 or older, whose Hello lacks the flag ReadsConfirmations. Such a
+// peer rejects frames that this member sends, and lacks rules that this member relies on.
 func tooOld(id raft.NodeID) string {
-	return fmt.Sprintf("member %v runs Holdfast 0.7 or older, which can't run beside 0.11 or later; "+
-		"upgrade all members to 0.10 first, or stop all members and start them with the new release", id)
+	return fmt.Sprintf("member %v runs Holdfast 0.10 or older, which can't run beside 0.12 or later; "+
+		"upgrade all members to 0.11 first, or stop all members and start them with the new release", id)
 }
 
 // compareHistory compares a peer's history with this member's, and keeps the peer in m.foreignPeers if and only if

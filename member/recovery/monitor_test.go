@@ -90,7 +90,7 @@ func TestOnePeerProvesThatTheDiskWasReplaced(t *testing.T) {
 		"member with a leader":          {func(s *Self, _ *transport.Hello, _ *History) { s.Raft.Leader = 2 }, false},
 	} {
 		m, self := running(t, foundedLog(7))
-		hello, history := transport.Hello{ElectionMicros: 1e6, From: 9, Incarnation: 9, Config: 15}, HistoryOf(&self.Raft)
+		hello, history := transport.Hello{ReadsConfirmations: true, ElectionMicros: 1e6, From: 9, Incarnation: 9, Config: 15}, HistoryOf(&self.Raft)
 		history.Disk, history.Commit.Index, history.Bound[0].Incarnation = Disk{9, 9}, 20, 99
 		tt.edit(&self, &hello, history)
 		hello.History = history.Encode()
@@ -172,7 +172,7 @@ func TestStateHashesNeedProofOfOneHistory(t *testing.T) {
 		"an unknown disk of the lineage": {History{Disk: Disk{2, 999}, Lineage: 7}, true},
 	} {
 		m, _ := running(t, foundedLog(7))
-		refusal, _ := m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, Incarnation: c.history.Disk.Incarnation, History: c.history.Encode()})
+		refusal, _ := m.CheckPeer(self, transport.Hello{ReadsConfirmations: true, ElectionMicros: 1e6, From: 2, Incarnation: c.history.Disk.Incarnation, History: c.history.Encode()})
 		if refusal != nil || m.Trusts(self, 2) != c.trusted {
 			t.Errorf("%s: refusal %v, want trusted = %t", name, refusal, c.trusted)
 		}
@@ -186,7 +186,7 @@ func TestReportedCommitNeedsProofOfOneHistory(t *testing.T) {
 	commit := raft.EntryID{Term: 1, Index: 1}
 	for lineage, want := range map[uint64]raft.EntryID{7: commit, 8: {}} {
 		history := History{Disk: Disk{2, 999}, Lineage: lineage, Commit: commit}
-		refusal, ev := m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, Incarnation: 999, History: history.Encode()})
+		refusal, ev := m.CheckPeer(self, transport.Hello{ReadsConfirmations: true, ElectionMicros: 1e6, From: 2, Incarnation: 999, History: history.Encode()})
 		if got := ev.(replica.PeerReportEvent).Report.Commit; refusal != nil || got != want {
 			t.Errorf("lineage %d: refusal %v, reported commit %v, want %v", lineage, refusal, got, want)
 		}
@@ -198,7 +198,7 @@ func TestMemberWithoutPeersAcceptsNoPeer(t *testing.T) {
 	m, self := running(t, testLog{}.add(raft.Entry{Term: 1, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, config)}, 10))
 	history := HistoryOf(&self.Raft)
 	history.Disk = Disk{9, 9}
-	hello := transport.Hello{ElectionMicros: 1e6, From: 9, Incarnation: 9, History: history.Encode()}
+	hello := transport.Hello{ReadsConfirmations: true, ElectionMicros: 1e6, From: 9, Incarnation: 9, History: history.Encode()}
 	if refusal, report := m.CheckPeer(self, hello); refusal == nil || report == nil {
 		t.Errorf("a member without peers: refusal %v, report %v", refusal, report)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// The Hello of release 0.7 has no election timeout, and that of release 0.2 has no history either.
+// Releases up to 0.10 lack ReadsConfirmations. A Hello without an election timeout or a history is refused too.
 func TestHelloReportsPriorityOrIsRefused(t *testing.T) {
 	cfg := repairConfig(committed(foundedLog(7)).store(t, 1), 1)
 	cfg.LeaderPriority = -5
@@ -24,12 +24,16 @@ func TestHelloReportsPriorityOrIsRefused(t *testing.T) {
 	if r := ev.(replica.PeerReportEvent).Report; refusal != nil || r.Priority != -5 || r.ElectionTicks != cfg.ElectionTicks {
 		t.Errorf("a current peer: %+v, %v", r, refusal)
 	}
-	hello.Priority, hello.ElectionMicros = 0, 0
-	for _, history := range []string{hello.History, ""} {
-		hello.History = history
-		refusal, ev = started.Monitor.CheckPeer(self, hello)
-		if refusal == nil || refusal.Code != transport.RefusedVersion || !strings.Contains(refusal.Reason, "to 0.10 first, or stop all members") || ev != nil {
-			t.Errorf("an old peer with a history of %d bytes: refusal %v, event %v", len(history), refusal, ev)
+	for lacks, remove := range map[string]func(*transport.Hello){
+		"confirmations":       func(h *transport.Hello) { h.ReadsConfirmations = false },
+		"an election timeout": func(h *transport.Hello) { h.Priority, h.ElectionMicros = 0, 0 },
+		"a history":           func(h *transport.Hello) { h.History = "" },
+	} {
+		old := hello
+		remove(&old)
+		refusal, ev = started.Monitor.CheckPeer(self, old)
+		if refusal == nil || refusal.Code != transport.RefusedVersion || !strings.Contains(refusal.Reason, "to 0.11 first, or stop all members") || ev != nil {
+			t.Errorf("a peer without %s: refusal %v, event %v", lacks, refusal, ev)
 		}
 	}
 }

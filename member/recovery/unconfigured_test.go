@@ -31,7 +31,7 @@ func TestQuorumDecidesOnDiskOfUnconfiguredMember(t *testing.T) {
 		m := Monitor{set: Settings{NeverRejoin: tt.never}, cfg: replica.Config{Cluster: cluster}}
 		self := Self{Raft: raft.Status{ID: 1, Incarnation: own}, Removed: func(raft.NodeID) bool { return false }}
 		m.cfg.TickMicros = 1000
-		m.CheckPeer(self, transport.Hello{ElectionMicros: 1e6, From: 2, Incarnation: 9, URLs: "http://n2", History: roster(cluster, other).History.Encode()})
+		m.CheckPeer(self, transport.Hello{ReadsConfirmations: true, ElectionMicros: 1e6, From: 2, Incarnation: 9, URLs: "http://n2", History: roster(cluster, other).History.Encode()})
 		m.Tick(self)
 		self.Now += refusalTimeoutLong
 		if a := m.Tick(self); !slices.Equal(a.Ask, []string{"http://n2"}) || len(a.Events) > 0 || a.Exit != nil {
