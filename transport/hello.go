@@ -25,10 +25,9 @@ import (
 //	│ u16    │         │                                            │
 //	80       82        82+length
 //
-// Starting at the lowest bit, the flags are: Snapshot, EndOnly, EndsEarly, a bit that is always set, whether History is
-// present, Duplex, Unlisted, a bit that is always set, whether Dialed is present, a bit that is always set, whether
-// Priority and ElectionMicros are present, whether Challenge is present, and ReadsConfirmations. After config come History, with a u16 length,
-// Dialed (u64), Priority (i32), ElectionMicros (u64) and Challenge. Unknown flags and trailing bytes are reserved for later versions, and are ignored.
+// The constants below list the flags, starting at the lowest bit. After config come the fields whose flags are set:
+// History, with a u16 length, Dialed (u64), Priority (i32) and ElectionMicros (u64), and Challenge. Unknown flags and
+// trailing bytes are reserved for later versions, and are ignored.
 const helloBytesMin = 82
 
 // helloProcessBytes is the combined size of the nonce and config fields.
@@ -37,24 +36,22 @@ const helloProcessBytes = 16
 // helloMagic begins every Hello, and identifies the sender as a Holdfast peer.
 const helloMagic = "HFPEER\r\n"
 
+// The unnamed bits are retired. Releases up to 0.11 set them, so they must never be reused.
 const (
 	helloSnapshot uint32 = 1 << iota
 	helloEndOnly
 	helloEndsEarly
-	helloTakesAnswers
+	_
 	helloHistory
 	helloDuplex
 	helloUnlisted
-	helloClaimsLocks
+	_
 	helloDialed
-	helloReadsUnsynced
+	_
 	helloPriority
 	helloChallenge
 	helloReadsConfirmations
 )
-
-// helloAlways has the capabilities of every member. This package ignores these flags, but release 0.10 reads them.
-const helloAlways = helloTakesAnswers | helloClaimsLocks | helloReadsUnsynced
 
 // AppendHello appends the encoding of h. It panics if h.URLs exceeds HelloURLsBytesMax, which the
 // caller must have checked at startup.
@@ -94,7 +91,7 @@ func AppendHello(dst []byte, h Hello) []byte {
 }
 
 func (h *Hello) flags() uint32 {
-	flags := helloAlways
+	var flags uint32
 	if h.Snapshot {
 		flags |= helloSnapshot
 	}

@@ -17,7 +17,7 @@ func hello() Hello {
 }
 
 func TestHelloGolden(t *testing.T) {
-	want := "HFPEER\r\n" + "\x01\x00\x00\x00" + "\x89\x02\x00\x00" // release 0.10 reads the flags 0x288
+	want := "HFPEER\r\n" + "\x01\x00\x00\x00" + "\x01\x00\x00\x00"
 	for _, v := range []byte{0xc, 0xa, 0xb, 7, 3, 9, 8} {
 		want += string(v) + "\x00\x00\x00\x00\x00\x00\x00"
 	}
@@ -31,6 +31,15 @@ func TestHelloGolden(t *testing.T) {
 	h.Nonce, h.Config = 0, 0
 	if got, err := DecodeHello([]byte(released)); err != nil || got != h {
 		t.Fatalf("a hello of the first release became %+v, %v", got, err)
+	}
+}
+
+// Release 0.11 sets the retired flags.
+func TestHelloIgnoresRetiredFlags(t *testing.T) {
+	encoded := AppendHello(nil, hello())
+	copy(encoded[12:], "\x89\x02")
+	if got, err := DecodeHello(encoded); err != nil || got != hello() {
+		t.Fatalf("decoded %+v, %v", got, err)
 	}
 }
 
