@@ -15,7 +15,7 @@ import (
 //	index, value of each stamp │ member, incarnation of each disk │
 //	revision floor, 0 (only if Restored)
 //
-// Release 0.10 sets bits 4 to 6 of the flags, and appends further pairs for them. These bits must not be reused.
+// Bits 4 to 6 of the flags are retired, and must not be reused.
 const (
 	pairBytes  = 16
 	fixedPairs = 4

@@ -82,8 +82,8 @@ func TestLargestHistoryFitsIntoHello(t *testing.T) {
 	}
 }
 
-// A waiting member of release 0.10 appends the index of its lineage, and a description of its log and voters.
-func TestHistoryIgnoresPairsOfLastRelease(t *testing.T) {
+// Another release may set further flags, and append pairs for them.
+func TestHistoryIgnoresUnknownPairs(t *testing.T) {
 	for _, want := range []*History{member(2), {Disk: Disk{4, 99}, Restored: true, RevisionFloor: 7}} {
 		encoded := append([]byte(want.Encode()), bytes.Repeat([]byte{1}, 7*pairBytes)...)
 		encoded[24] |= 0x70

@@ -16,8 +16,6 @@ type Readmission struct {
 	Member      uint64 `json:"member"`
 	Incarnation uint64 `json:"incarnation"` // the ID of the new disk
 	Learner     bool   `json:"learner,omitempty"`
-	// ReadsLineage is always true. A member of release 0.10 refuses a request without this field.
-	ReadsLineage bool `json:"reads_lineage,omitempty"`
 }
 
 // CheckAddress returns nil if the request comes from the process at its member's listed address. fetch dials a

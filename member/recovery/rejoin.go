@@ -298,7 +298,6 @@ func (r *rejoin) prepareRequest(u string) error {
 			Member: own.ID, Learner: own.IsLearner, Incarnation: r.cfg.Rand.Uint64() | 1,
 		}}
 	}
-	r.note.ReadsLineage = true
 	return nil
 }
 

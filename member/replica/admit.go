@@ -85,7 +85,6 @@ func (c *Core) flushAdmission(out *Output) {
 }
 
 // noticeBoot is the boot number in a notice of lag. The notice is a forward frame without requests.
-// Release 0.10 pauses less for a notice with another number.
 const noticeBoot = 0
 
 // tickAdmission ends the waits that have become too long or too large, and tells the peers if this member lags.

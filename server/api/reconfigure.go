@@ -18,7 +18,7 @@ const healthInterval = 5 * time.Second
 
 // roster is the voters as the member that receives a change sees them. Its rules are etcd's, because scripts rely on
 // the refusals. The list can be outdated when the change is proposed, so the leader checks the change again
-// (replica.Config.StrictReconfig). A leader of release 0.10 doesn't, and relies on these rules alone.
+// (replica.Config.StrictReconfig).
 type roster struct {
 	voters    []state.Member
 	self      uint64

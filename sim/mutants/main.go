@@ -46,7 +46,6 @@ func (s *settings) register(fs *flag.FlagSet) {
 	fs.BoolVar(&s.again, "again", false, "also run mutants that already have a result")
 	fs.BoolVar(&s.readme, "readme", false, "only generate sim/mutants/README.md from the results, which must all come from one commit")
 	fs.BoolVar(&s.quick, "quick", false, "run one quickly killed mutant for each check; results are read, not written")
-	fs.BoolVar(&s.quick, "daily", false, "deprecated: use -quick")
 	fs.DurationVar(&s.sample, "sample", 0, "run quickly killed mutants for about this long; results are read, not written")
 	fs.StringVar(&s.bug, "bug", "", "the mutant for -reveal, -faults or -build (list: print all mutants)")
 	fs.BoolVar(&s.reveal, "reveal", false, "with -bug: print the edit")

@@ -23,7 +23,7 @@ type Report struct {
 	Applied  uint64 `json:"applied,omitempty"`
 	Revision int64  `json:"revision,omitempty"`
 	Bytes    int64  `json:"bytes,omitempty"` // counted against the quota
-	// Space is nil until the member has opened its data, and in release 0.10.
+	// Space is nil until the member has opened its data.
 	Space *Space `json:"space,omitempty"`
 
 	// Conditions lists causes before their consequences.

@@ -23,17 +23,13 @@ type tokenFile struct {
 	fs          disk.FS
 	name        string
 	incarnation raft.Incarnation
-	boot        uint64 // the number of times that the WAL has been opened
 	tokens      *token.Simple
-	found       bool          // the file was readable at the start
-	atStart     *token.Record // the record that markStart has yet to store, or nil
-	saved       bool          // the last save of this process succeeded
+	saved       bool // the last save of this process succeeded
 }
 
 type tokenNote struct {
 	token.Record
 	Incarnation raft.Incarnation `json:"incarnation"`
-	Boot        uint64           `json:"boot"`
 }
 
 // load begins the tokens' replay. Without a readable file, the member judges tokens as a new member does.
@@ -41,37 +37,17 @@ func (f *tokenFile) load() error {
 	var note tokenNote
 	found, err := recovery.LoadNote(f.fs, f.name, &note)
 	switch {
-	case err != nil:
-		f.tokens.BeginReplay(token.Record{})
-	case !found:
-		f.atStart = &token.Record{}
-		f.tokens.BeginReplay(token.Record{})
-	default:
-		if note.Incarnation != f.incarnation {
-			note.Applied = 0 // the data was replaced, so the index may belong to another log
-		}
-		f.found = true
-		f.atStart = &note.Record
-		f.tokens.BeginReplay(note.Record)
+	case err != nil || !found:
+		note.Record = token.Record{}
+	case note.Incarnation != f.incarnation:
+		note.Applied = 0 // the data was replaced, so the index may belong to another log
 	}
-	return err
-}
-
-// markStart stores the loaded record, or an empty record, under the present boot number. After a rollback, release 0.10
-// revives tokens if it finds a log without a record, or a record whose boot number is outdated.
-func (f *tokenFile) markStart() error {
-	if f.atStart == nil {
-		return nil
-	}
-	err := recovery.SaveNote(f.fs, f.name, tokenNote{*f.atStart, f.incarnation, f.boot})
-	if err == nil {
-		f.atStart = nil
-	}
+	f.tokens.BeginReplay(note.Record)
 	return err
 }
 
 func (f *tokenFile) save(applied uint64) error {
-	err := recovery.SaveNote(f.fs, f.name, tokenNote{f.tokens.Record(applied), f.incarnation, f.boot})
+	err := recovery.SaveNote(f.fs, f.name, tokenNote{f.tokens.Record(applied), f.incarnation})
 	f.saved = err == nil
 	return err
 }
@@ -84,14 +60,12 @@ func (m *Member) openTokenFile(fs disk.FS) {
 	}
 	stored := m.replica.Core.Status()
 	m.auth.file = &tokenFile{fs: fs, name: filepath.Join(m.set.MemberDir, tokenFileName), incarnation: stored.Incarnation, tokens: simple}
-	m.auth.file.boot = m.replica.Recovered().Boot
 	switch err := m.auth.file.load(); {
 	case errors.Is(err, recovery.ErrDamagedNote): // that error advises a removal, which is needless
 		m.log.Warn("the record of login tokens is damaged and will be replaced; clients may have to log in again", "file", m.auth.file.name)
 	case err != nil:
 		m.log.Warn("cannot read the record of login tokens; clients may have to log in again", "error", err.Error())
 	}
-	m.auth.wakeTokenFile()
 }
 
 // keepTokenFile keeps the file current until the member halts.
@@ -118,13 +92,12 @@ func (m *Member) keepTokenFile() {
 
 // saveTokens stores the tokens if a save is due, or if this process has yet to store them.
 func (m *Member) saveTokens(due bool) error {
-	enabled := m.Auth().Enabled() // during the replay, authentication may be yet to be enabled
 	switch f := m.auth.file; {
-	case !enabled && !f.found || m.dataDirRemoved():
+	case !m.Auth().Enabled() || m.dataDirRemoved():
 		return nil
 	case !m.monitor.serving.Load(): // a record would lack the logins that are still to be replayed
-		return f.markStart()
-	case enabled && (due || !f.saved):
+		return nil
+	case due || !f.saved:
 		return f.save(m.published.applied.Load())
 	}
 	return nil

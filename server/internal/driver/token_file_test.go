@@ -35,12 +35,6 @@ func TestTokenFileAtStart(t *testing.T) {
 	}{
 		"no file": {before: func(*tokenFile) error { return nil }, live: true},
 		"expired": {before: func(f *tokenFile) error { return f.save(9) }},
-		"interrupted join": {live: true, before: func(f *tokenFile) error {
-			if err := f.load(); err != nil {
-				return err
-			}
-			return f.markStart()
-		}},
 		"index of another log": {live: true, before: func(f *tokenFile) error {
 			f.incarnation++
 			return f.save(9)
@@ -64,21 +58,14 @@ func TestTokenFileAtStart(t *testing.T) {
 	}
 }
 
-func TestStartWithoutServiceRevivesNoToken(t *testing.T) {
+func TestOldRecordRevivesNoToken(t *testing.T) {
 	fs := disk.NewMem()
 	old := tokenNote{Record: token.Record{Time: time.Unix(1e9, 0)}, Incarnation: 1}
 	if err := recovery.SaveNote(fs, "/"+tokenFileName, old); err != nil {
 		t.Fatal(err)
 	}
-	for _, boot := range []uint64{1, 2, 3, 5} {
-		f := newTokenFile(fs)
-		f.boot = boot
-		if live, err := replayLogin(f, oldLogin); err != nil || live {
-			t.Errorf("boot %d: live is %t, with error %v", boot, live, err)
-		}
-		if err := f.markStart(); err != nil {
-			t.Fatal(err)
-		}
+	if live, err := replayLogin(newTokenFile(fs), oldLogin); err != nil || live {
+		t.Errorf("live is %t, with error %v", live, err)
 	}
 }
 

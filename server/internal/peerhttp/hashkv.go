@@ -67,8 +67,8 @@ func (s *handler) serveHashKV(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "error unmarshalling request", http.StatusBadRequest)
 		return
 	}
-	// Only hashes of the same revision can be compared. Release 0.10 asks for revision 0 after a compaction at 0, and
-	// would raise a CORRUPT alarm if it received the current hash.
+	// Only hashes of the same revision can be compared. Revision 0 would select the current hash, which
+	// the peer could mistake for a divergence.
 	if request.Revision == 0 {
 		http.Error(w, "the request names no revision", http.StatusBadRequest)
 		return

@@ -36,7 +36,7 @@ var readmitStatus = []struct {
 // serveReadmit verifies the requester's address and readmits the requester as a learner.
 func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
 	var asked recovery.Readmission
-	if r.Method != http.MethodPost { // a member of release 0.10 probes the path with a GET, and needs another status than 404
+	if r.Method != http.MethodPost { // a GET asks which readmission this process waits for
 		http.Error(w, "this member is running", http.StatusMethodNotAllowed)
 		return
 	}

@@ -24,8 +24,8 @@ const (
 )
 
 // markerText is for the operator who follows an older release's error to the marker.
-const markerText = "The parent directory holds Holdfast's data. Release 0.10 serves that data only with " +
-	`--data-dir=DIR/member --wal-dir=DIR/member/wal: see "Rollback" in the manual's upgrade.md. Don't remove this file's directory.`
+const markerText = "The parent directory holds Holdfast's data, which needs release 0.11 or later. " +
+	"Don't remove that directory, or this file's directory."
 
 // Place is a pair of directories that hold a member's data. The directories may be the same.
 type Place struct {
@@ -45,7 +45,7 @@ type Dirs struct {
 }
 
 // At returns the directories for --data-dir and --wal-dir. A walDir that is "" or the data directory means no flag.
-// The data directory may also be the folder itself, as in the settings of a rollback, or set-aside data.
+// The data directory may also be the folder itself, as in the settings of a rollback to 0.10, or set-aside data.
 func At(fs disk.FS, dataDir, walDir string) Dirs {
 	data := filepath.Clean(dataDir)
 	d := Dirs{FS: fs, Data: data, Older: Place{data, data}}
