@@ -22,5 +22,8 @@
 //	statehash       the hash by which members compare their states
 //	sorted          an ordered set with copy-on-write clones
 //
+// The files defaults.go of wal, snapshot and replica keep nondeterminism outside the simulated code. They give library
+// users the operating system's file system and, in wal, random salts. The simulator always passes its own.
+//
 // These packages are parts of the holdfast binary, and are not meant for import by other programs.
 package member

@@ -67,6 +67,10 @@
 // below it, so counting a range at the current revision is O(log n).
 // BenchmarkIndex compares the tree with google/btree.
 //
+// A write spends most of its time on cache misses. The state machine therefore decodes commands ahead, and the store
+// prefetches their keys together (prefetch.go). The prefetch uses ordinary loads instead of assembly, because those
+// overlap cache misses on every architecture.
+//
 // # Ranges
 //
 // A range in key order, ascending or descending, stops at its limit, so the first or
@@ -116,6 +120,11 @@
 //
 // Streams take turns at Step, and the watchers of one stream take turns at the stream's credit (turns.go). No watcher
 // therefore waits for the whole catch-up of another.
+//
+// A turn is about the 8 MiB that the server queues for a stream. While one watcher has used up the stream's bytes, its
+// up-to-date siblings may borrow 1 MiB, so that a quiet watcher doesn't fall behind beside a catch-up. A quiet watcher
+// still falls behind if the stream's queue is full of responses, or if the 1 MiB is already borrowed. A compaction then
+// cancels the quiet watcher only if it passes the undelivered event before that watcher has had its turn.
 //
 // # Hashes
 //

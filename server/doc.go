@@ -72,6 +72,12 @@
 // probes report what the member is waiting for, and other requests block. The member then logs
 // "ready to serve client requests".
 //
+// A member that is added as a voter, or that rejoins, is a learner until the leader promotes it. A new voter of etcd
+// counts at once, and scripts stop the next member as soon as the new member responds. A joining member therefore
+// delays its client service until its promotion is committed (join.go). The delay ends ten election timeouts after the
+// member has caught up, because a member that is never promoted can still serve. Only the start is delayed: a member
+// that serves never pauses.
+//
 // # Shutdown
 //
 // Stop closes the client listeners, sends GOAWAY and transfers leadership to the most up-to-date

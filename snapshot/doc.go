@@ -76,6 +76,8 @@
 // Records may span blocks, so block size is bounded regardless of record size. A
 // record that crosses a block boundary costs one extra copy.
 //
+// After an incompressible block, up to 15 blocks stay uncompressed if a sample of each is incompressible too.
+//
 // # Not implemented
 //
 // Delta snapshots and deduplication: each snapshot writes the whole compressed

@@ -1,4 +1,4 @@
-# CONTRIBUTING.md describes both tiers.
+# CONTRIBUTING.md and test/long/README.md describe both tiers.
 name: checks
 
 on:

@@ -52,7 +52,7 @@ var figures = []figure{
 		command: goBench + "'^BenchmarkIndex$/keys=random' -benchtime 300ms ./mvcc",
 		blocks:  []renderer{indexTable},
 	}, {
-		name: "grpc", page: "DESIGN.md", takes: "15 s", needs: idle,
+		name: "grpc", page: "bench/README.md", takes: "15 s", needs: idle,
 		command: goBench + "'^BenchmarkUnary$//calls=100' -count 3 ./server/internal/rpc",
 		blocks:  []renderer{grpcCost},
 	}, {

@@ -22,4 +22,18 @@
 //
 // No code in this package deletes a member's data. docs/reference/recovery-rules.md states the rules and
 // their limits.
+//
+// # Reasons
+//
+//   - A member that rejoins sets its old data aside. The commit index on disk lags, so no position proves that the
+//     cluster has all of that data. The member must also respond at its listed address, so that another machine with
+//     the same settings can't take a running member's place.
+//   - A snapshot's name proves nothing about its history, so every reader compares the snapshot's stamps with the WAL's
+//     (package fork). A running member sets a snapshot aside as soon as its committed log contradicts that snapshot.
+//   - --force-new-cluster keeps the survivor's whole log, because the lost majority may have acknowledged entries that
+//     the survivor doesn't know to be committed. The new configuration gets its own term and lineage, and raises the
+//     revision if it drops a voter.
+//   - "holdfast recover" creates a new cluster ID and higher revisions from the most advanced disk
+//     (member/replica/salvage.go). Empty members join that cluster. A member with data of the old cluster is refused
+//     until an operator sets the data aside, because the data may be unique.
 package recovery

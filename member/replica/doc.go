@@ -145,6 +145,16 @@
 //   - A stopped member's directory: checkup.go, salvage.go, restore.go, force_new_cluster.go.
 //   - Observation: stats.go, timing.go, replay.go; inspect.go and inspect_load.go for the simulator.
 //
+// # Alternatives considered
+//
+//   - Pooled buffers for peer frames, or reuse of the replica's write requests. The transport would have to return each
+//     buffer, and two actors refer to a write, so it would need a reference count.
+//   - Managing the pages of large values. Dropping synced files from the page cache saves about a tenth of a large
+//     put's CPU time, but a restart would read those files from the device. Uncleared buffers only move the cache
+//     misses to the copy, and MADV_POPULATE_WRITE costs as much as the page faults.
+//   - Ticks of 100 ms, or one processor. Long ticks make timeouts imprecise, and one processor limits throughput.
+//   - Numbering requests by the clock. A member whose clock has gone back would stop (request_ids.go).
+//
 // # Not implemented
 //
 // Leader lease reads (thesis §6.4.1), because they depend on bounded clock drift.

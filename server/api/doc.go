@@ -50,6 +50,10 @@
 // is authorized when it is created and whenever users or permissions change, even between the
 // commands of one entry.
 //
+// Every change other than a write of keys confirms its caller with a linearizable read; leases and MoveLeader do so
+// only while auth is enabled. A lagging member could otherwise accept a removed user, and apply can't gain a check that
+// members of the last release lack.
+//
 // # How a watch stream works
 //
 // Each stream has two goroutines. The receiver passes requests to the hub, which runs on the apply
@@ -58,6 +62,19 @@
 // and bytes, so a stream holds at most 128 responses or about 8 MiB in memory. Later events stay in
 // the store's history, where the watcher has a cursor. Responses encode themselves
 // ([WatchMessage]), so thousands of watchers of one key share one encoding of each event.
+//
+// # Locks and elections
+//
+// The Lock and Election services keep the keys of etcd's client recipe, so both can share a name. A waiter watches its
+// own key and an older key, and succeeds on one linearizable view in which its key is the oldest. Retries with one
+// lease share a key, and a clean-up must tell a key that another call needs from a key that would block the queue for
+// nobody. A count of the calls would need a new command, and would leak when a member is killed. The calls instead
+// rewrite the key, and the clean-up compares its mod revision (queue_contender.go). Time decides only whether a silent
+// waiter keeps its place, never who holds the lock.
+//
+// A member that stops gracefully deletes the keys of its waiting calls, as etcd does. Keeping their places for a
+// limited time would need a mark on each key, and a sweep by the other members. But the client recipe and older members
+// succeed without claiming a key, so the sweep could delete a holder's key.
 //
 // # Files by subject
 //

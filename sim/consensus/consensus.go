@@ -9,6 +9,27 @@
 // A scenario's settings "bandwidth" and "cpu" charge time for each message, before and after the calls.
 //
 // [Snapshotter], [Reader], [Viewer], [Campaigner] and [Sizer] are optional.
+//
+// # Design
+//
+// These protocols have their own driver, sim/consensus/internal/world, because the network, disk and checks of package
+// sim know Holdfast's frames, files and actors. Package sim keeps the only parser of scenarios, and both drivers return
+// a sim.Result, so sweeps and the explorer serve both. The cost is that a user's test compiles sim once.
+//
+//   - A protocol in another language is a process that exchanges JSON lines with the simulator
+//     (sim/laboratory/external). The simulator imports only the seam sim/laboratory/remote. A search compares such
+//     nodes by dumps or inputs, because a view omits state.
+//   - Messages and records are Go values. The host copies them deeply, so a protocol needs no encoding and members
+//     share no memory.
+//   - The host owns the state machine. It compares each applied command with one common log. That log is also the order
+//     of a linearization, so a stale read is reported when it is served, without a search.
+//   - The interface has fixed members. Changes and transfers are an internal extension (sim/internal/membership) that
+//     only the adapter of raft has, for manual steps and searches. Random changes run in sim, with the whole member.
+//   - Checks see only consequences. The driver can't know which message is a vote, or which record must precede it. A
+//     vote before its sync fails only when a term gets two leaders. Flexible quorums and unusual designs therefore
+//     pass.
+//   - Faults are timed. Such a consequence needs several faults in a row, so random runs time their faults to elections
+//     and commits. A run records the faults with their times, and replays as an ordinary scenario.
 package consensus
 
 import (

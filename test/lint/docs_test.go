@@ -28,7 +28,7 @@ var documents = []string{
 	"docs/README.md", "docs/tutorial.md", "docs/troubleshooting.md", "docs/reference/log-messages.md", "docs/guarantees.md", "docs/from-etcd.md",
 	"docs/reference/disk-faults.md", "docs/reference/procedures.md", "docs/reference/platforms.md", "docs/kubeadm.md",
 	"docs/reference/recovery-rules.md", "docs/reference/backups.md", "docs/reference/releases.md", "docs/reference/etcd-data.md",
-	"docs/reference/memory.md", "docs/reference/failures.md",
+	"docs/reference/memory.md", "docs/reference/failures.md", "docs/releasing.md", "test/long/README.md",
 }
 
 // commands collects what a document shows as code.
@@ -87,6 +87,15 @@ func checkSubcommand(t *testing.T, path, sub string, flags []string, help string
 	for _, flag := range flags {
 		if flag != "--help" && !strings.Contains(help, flag) {
 			t.Errorf("%s: holdfast %s has no flag %s", path, sub, flag)
+		}
+	}
+}
+
+// TestGuidesStayShort limits the two pages that every contributor reads first. It counts words as wc -w does.
+func TestGuidesStayShort(t *testing.T) {
+	for path, limit := range map[string]int{"DESIGN.md": 6000, "CONTRIBUTING.md": 1500} {
+		if words := len(strings.Fields(readProject(t, path))); words > limit {
+			t.Errorf("%s has %d words, and the limit is %d: move details to the doc.go of their package", path, words, limit)
 		}
 	}
 }

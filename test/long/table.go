@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,9 +14,6 @@ import (
 
 const (
 	tableFile = "test/long/README.md"
-	preamble  = "# Long checks\n\n" +
-		"`make test-long` runs these checks, and writes this page. [CONTRIBUTING.md](../../CONTRIBUTING.md#long-checks) explains the command,\n" +
-		"and [checks.go](checks.go) has each check's command and requirements. A pass says nothing about later commits.\n\n"
 
 	// Cells of the table.
 	noPass       = "not recorded"
@@ -26,6 +24,11 @@ const (
 
 	dateLayout = "2006-01-02 15:04" // sorts as text
 )
+
+// preamble is the text of the page above the table. No line of it may begin like a row.
+//
+//go:embed preamble.txt
+var preamble string
 
 var columns = []string{"check", "last pass", "date (UTC)", "took", "seeds", "last result", "run after a change to"}
 

@@ -60,6 +60,13 @@
 // the transport also calls OnPeerClosed (companion.go). A false positive is rare and costs
 // one election.
 //
+// # Relays
+//
+// A relay copies bytes between two new TCP connections. TLS and the handshake run from end to end, Raft doesn't know of
+// the relay, and the relay's own heartbeats share no queue with relayed data. If a relay forwarded single frames, it
+// would see plaintext and vouch for the sender's identity, and every kind of message would need its own routing. A
+// member finds a relay by asking each neighbor in turn, so a healthy cluster exchanges no routing information.
+//
 // # Address changes
 //
 // A member's URL is updated in the configuration before the member restarts at the

@@ -11,4 +11,8 @@
 // recovery after a compaction, and is silent both when nothing changes and when its member is cut off. A successful
 // poll proves that the data is current. The history of a key and the list of recent changes use a watch only to replay
 // revisions that already exist.
+//
+// The editor highlights values with Lezer, the parsers of CodeMirror, because they return tokens and no HTML, as the
+// content security policy requires. "npm --prefix test/browser run vendor" bundles them into web/lezer, with their
+// licenses.
 package console

@@ -19,6 +19,10 @@
 //	check.go      runs that check
 //	seniority.go  tells which of two instances of register is newer
 //	restart.go    replaces a command when its variables change
+//
+// The fencing token of elect is not the revision of its turn, because a library's candidate behind it would get a lower
+// token. Waiting outside a queue that has a lock would starve elect, so elect instead rewrites the queue's keys after a
+// lock.
 package coordination
 
 import "github.com/spf13/cobra"

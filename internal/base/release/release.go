@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// Number is the release that this source is, or will become. CONTRIBUTING.md has the steps of a release.
+// Number is the release that this source is, or will become. docs/releasing.md has the steps of a release.
 const Number = "0.12.0"
 
 // Commit returns the commit of this binary, or "" if it is unknown, and whether the checkout had uncommitted changes.

@@ -3,6 +3,10 @@
 // Each method is a server stream of google.protobuf.BytesValue messages that hold JSON. The methods are streams so that
 // their duration stays out of the alerts on unary calls. A member responds from its own state, without a quorum. No message
 // contains a stored value.
+//
+// Both commands must work when the cluster doesn't, so they carry the password instead of a token. A member at its
+// connection limit responds at its peer port, because spare slots on the client port would go to the client that leaks.
+// "du" walks a view in key order, so it holds only one child prefix and the largest rows at a time.
 package diagnosis
 
 import (

@@ -47,6 +47,28 @@
 // leader's limit on uncommitted entries. Once in the log, every write waits for its commit, and until all earlier entries
 // are applied, however long those take. The write keeps its place in its lane meanwhile.
 //
+// # Other limits
+//
+// --disable-admission removes only the waits above. These limits remain:
+//
+//   - A member refuses requests with "too many requests" if too many writes or reads are pending, and, except for
+//     renewals, if too many committed entries are unapplied (member/replica/writes.go).
+//   - A leader bounds the uncommitted bytes. It refuses the writes of its largest connections, and a follower resends a
+//     forwarded write that the leader has dropped (member/replica/backlog.go).
+//   - Other work is paced at its source. Expiries get half of the time. While compactions queue up, each change pays
+//     for some compaction when it is applied, which shrinks the window (member/replica/memory.go).
+//   - The server bounds response memory, password hashes and the time of failing renewals (packages budget, password
+//     and waitlimit). With --hardened, it also bounds each client's watchers and other resources
+//     (server/api/client_limit.go).
+//
+// # Alternatives considered
+//
+//   - One window for the whole write path. Its latency can't tell a queue from a slow sync or from another member's
+//     long command, so moderate loads starve.
+//   - Rate limits for clients. Every limit needs a setting, and wastes an idle server.
+//   - Withholding the apply queue's credit to slow writers. Committed entries then wait, and with them every client's
+//     reads and renewals.
+//
 // # Use
 //
 // The core reports events to a [Controller], and then carries out its [Controller.Decisions]. The package is

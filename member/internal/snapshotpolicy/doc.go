@@ -20,7 +20,7 @@
 //	Repair           the disk is corrupt, and the state in memory can replace the data  damage.go
 //	Interval         the WAL or the changes since the last snapshot reach the interval  schedule.go
 //	SlowReplay       a short WAL would take as long to replay as a full interval        schedule.go
-//	ShrunkDisk       the WAL of the last long interval no longer has space               schedule.go
+//	ShrunkDisk       the WAL of the last long interval no longer has space              schedule.go
 //	LightLoad        the load is light, and enough WAL has accumulated (see above)      schedule.go
 //	FullDisk         the WAL can't grow, and a snapshot would free space                reclaim.go
 //	OverBudget       the WAL exceeds its share of a small disk                          budget.go
@@ -38,8 +38,14 @@
 //   - after repeated failures, for a delay that doubles up to about five minutes (reclaim.go).
 //
 // If another member is a voter, a load of large, incompressible values defers an Interval snapshot by up to a minute.
+// Such a snapshot would double the writes and the disk space, and a restart would still have to read the values. The
+// deferral has an end because the snapshot is also the member's second copy.
 //
-// # The life of a snapshot
+// Transactions with many small changes are compact in the WAL but slow to replay, so the interval also applies to
+// changes as the quota counts them. A third count, of the keys that commands examine, bounds the replay of commands
+// that read much and change little.
+//
+// # The steps of a snapshot
 //
 //  1. [Policy.Begin]: the apply actor creates a view of the state.
 //  2. [Policy.Written]: a job has written a temporary file, synced it, renamed it and synced the directory.
@@ -56,4 +62,16 @@
 // The interval can move in both directions, and each direction has its own formula. Policy.walSpace is pessimistic: it
 // lengthens the interval only into space that remains if the state grows to its quota and other programs take half of the
 // disk. Policy.budget is optimistic: it shortens the interval only if today's files wouldn't fit otherwise.
+//
+// One formula for both directions fails. A longer interval is optional, so it must leave space for growth and for other
+// programs. A shorter interval is a last resort, so it may use the whole disk. Without a reserve for growth, one
+// formula failed the tests of replay work and of a hung transfer. With that reserve, it failed the tests of bulk loads.
+//
+// A file system's figures can be wrong, so they never cause a refusal. If the disk really fills, the member gives up
+// its older snapshot last (reclaim.go). That snapshot is also the reserve for the next: a member whose data has
+// outgrown its volume keeps the older snapshot until a deletion makes its space sufficient.
+//
+// A follower that catches up receives entries faster than snapshots can release them. At the end of its budget, that
+// follower delays its writes until a snapshot is durable, but only while the leader's commit index shows that the other
+// members form a working quorum.
 package snapshotpolicy

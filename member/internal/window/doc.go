@@ -9,6 +9,8 @@
 // disks too, which show only in the latency of commits. Neither window depends on the other stage's delays: a slow sync
 // doesn't shrink Cost, and a long command doesn't shrink Bytes.
 //
+// Cost counts a write until the member's own apply, because only that member executes a transaction's ranges.
+//
 // The package is deterministic. A time is the duration since any fixed instant. The scripts in testdata show both
 // windows over time.
 package window

@@ -11,6 +11,13 @@
 //
 // Ranges and watches take no detour. A client without another endpoint would otherwise never learn of the member's
 // condition, and could join a lock's queue in which it never sees its turn.
+//
+// Ordinary forwarding can't serve such a write, because the stranded member would have to authenticate the caller and
+// compute the result from its own state. The Receiver checks each request, because authentication can be disabled while
+// a connection is open.
+//
+// A stranded member doesn't steer its clients away with GOAWAY or a refused stream. A client with one endpoint would
+// lose the requests that the member can still serve, and the reason.
 package detour
 
 import (

@@ -1,6 +1,24 @@
 // Package rpc is a gRPC server over HTTP/2. It replaces grpc-go's server for this project's
 // services, which register unchanged, and is small enough to read in full.
 //
+// # Why not grpc-go?
+//
+// With grpc-go, the RPC layer dominates a loaded leader's CPU time: grpc-go starts a goroutine for each call, and
+// passes each message through several queues. This server submits a short request to the core directly from the
+// connection's goroutine, and the completion writes the response. It also accounts response memory by connection, and
+// encodes a large list while sending it. bench/README.md has the measurement.
+//
+// A short request reuses the memory of earlier requests, and its response is encoded directly into the outgoing frame.
+// Only the completion releases that memory. A reset, a deadline or a closed connection merely marks the call, so a late
+// result can't reach another caller.
+//
+// A grpc-go client probes the bandwidth with a ping after a response. After little data, the server acknowledges that
+// ping with its next write, which saves a write per request. On a distant link, the client's window can therefore take
+// longer to grow after an idle period.
+//
+// The cost is a custom HTTP/2 implementation. make grpc-check runs h2spec and gRPC's interoperability tests against it.
+// --rpc-server=grpc-go is a permanent alternative, and the tests of RPC behavior run under both.
+//
 // # gRPC on the wire
 //
 // A connection is a sequence of frames. Each frame has a nine-byte header with length, type, flags

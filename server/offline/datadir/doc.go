@@ -14,6 +14,9 @@
 // data, whatever its --wal-dir is, and exits if that name is a directory. There is no "snap/db", because a
 // copy of such a file would be a false backup.
 //
+// The data doesn't lie beside an imitation of that folder. A backup of the folder would then have no data, and etcd's
+// restore jobs would leave an empty store.
+//
 // Releases up to 0.10 have the older layout, with the same files directly in DIR. Commands work on
 // either layout, and only a start moves the data. An import into etcd's own data directory also writes the
 // older layout, so that etcd's folder is untouched until the member starts.

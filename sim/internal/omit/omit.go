@@ -2,6 +2,9 @@
 //
 // Package raft reads the unexported field Node.omitted and never writes it, so raft has no API that removes a rule. This
 // package writes the field by reflection, and only the simulator can import this package.
+//
+// Most lessons need only a faulty driver or disk. The commit rule, CheckQuorum, joint consensus and a new leader's
+// waits before reads and changes have no such seam. A test checks that the server doesn't import this package.
 package omit
 
 import (

@@ -18,4 +18,8 @@
 //
 // Every syntax is parsed into YAML's node tree, which keeps each scalar as typed and with its position. No variable
 // is expanded.
+//
+// The parsers of YAML and TOML return trees that keep scalars as they were typed. Package jsonc keeps offsets and,
+// unlike hujson, has no recursion. The files .env have their own short reader, because godotenv always expands $NAME,
+// and go-envparse cuts abc#1 to abc.
 package fileformat
