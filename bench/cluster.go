@@ -109,7 +109,7 @@ func (c *benchCluster) title() string {
 	return c.name + ": "
 }
 
-// describe names what answers at the endpoints.
+// describe returns a description of the server at each endpoint.
 func (c *benchCluster) describe(ctx context.Context, endpoints []string) string {
 	var list []string
 	for _, e := range endpoints {
@@ -126,7 +126,7 @@ func (c *benchCluster) describe(ctx context.Context, endpoints []string) string 
 	return strings.Join(list, ", ")
 }
 
-// prepare writes what the requests need.
+// prepare opens the workload's sender, and writes the keys that its requests need.
 func (c *benchCluster) prepare(ctx context.Context, w load.Workload, s load.Settings, progress func(written int)) (err error) {
 	c.sender, err = w.Open(ctx, &c.Target, s, progress)
 	return err

@@ -154,7 +154,7 @@ func (b *benchCompare) measure(ctx context.Context, status *cli.StatusLine) (m *
 	return m, interrupted(m.measure(ctx))
 }
 
-// servers names what was compared.
+// servers describes the compared clusters and the load, for the head of the report.
 func (m *kvMeasurement) servers() string {
 	var text strings.Builder
 	for _, c := range m.clusters {
@@ -164,7 +164,7 @@ func (m *kvMeasurement) servers() string {
 	return text.String()
 }
 
-// comparison is what one cluster has of a figure by what the first one has, under one load.
+// comparison is the ratio of one cluster's figure to the first cluster's, under one load.
 type comparison struct {
 	Load   string       `json:"load"`
 	Server string       `json:"server"`

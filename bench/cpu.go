@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
-// cpuMetric is what etcd and Holdfast call the time that their process had a processor.
+// cpuMetric is the metric in which etcd and Holdfast report their process's CPU time.
 const cpuMetric = "process_cpu_seconds_total "
 
 // cpu returns how much time all endpoints had processors since they started, as their metrics say.

@@ -170,7 +170,7 @@ func (b *benchKV) run(cmd *cobra.Command) error {
 	return errors.Join(err, b.out.write(cmd, report))
 }
 
-// interrupted says what Ctrl-C means for the figures.
+// interrupted turns the cancellation by Ctrl-C into an error that calls the results partial.
 func interrupted(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return cli.ExitWith(cli.ExitNo, errors.New("interrupted; the results are partial"))

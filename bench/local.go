@@ -63,7 +63,7 @@ func (b *benchLocal) check() error {
 	return b.out.check()
 }
 
-// localQuota is for all that is written, in bytes: a benchmark isn't to end because the server is full.
+// localQuota is the quota of a local cluster, in bytes. It is large, so that a full store never ends a benchmark.
 const localQuota int64 = 64 << 30
 
 // measure starts a cluster, lets do measure it, and prints the results.
@@ -229,7 +229,7 @@ func stallMetrics(failed int64, work, without, more float64) []harness.Metric {
 	return []harness.Metric{{Unit: "failed", Value: float64(failed)}, {Unit: "work-ms", Value: work}, {Unit: "max-without-ms", Value: without}, {Unit: "more-ms", Value: more}}
 }
 
-// newBenchDrop is what `bench stall` starts to read an answer with all keys.
+// newBenchDrop returns the hidden command that `bench stall` starts to read a response with all keys.
 func newBenchDrop() *cobra.Command {
 	return &cobra.Command{
 		Use: "drop ADDRESS METHOD MESSAGE", Short: "Call a method, discard the response and print its size", Args: cobra.ExactArgs(3), Hidden: true,

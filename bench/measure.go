@@ -45,7 +45,7 @@ type kvMeasurement struct {
 	noCPU    bool // what requests cost the servers isn't known of each round
 }
 
-// kvResult is what all rounds of a load gave.
+// kvResult holds the measurements of all rounds of a load.
 type kvResult struct {
 	harness.Result
 	held   int64         // rounds that held
@@ -110,7 +110,7 @@ func (m *kvMeasurement) first(ctx context.Context) error {
 	return m.round(ctx, 1, loads)
 }
 
-// loads are those that were measured, in order: one load on all clusters, then the next.
+// loads returns the measured loads in order: one load on all clusters, then the next.
 func (m *kvMeasurement) loads() []kvLoad {
 	return slices.SortedFunc(maps.Keys(m.results), compareLoads)
 }
@@ -229,7 +229,7 @@ func latencyMetrics(kind string, latency *hdrhistogram.Histogram) (metrics []har
 	return metrics
 }
 
-// note says what a reader of the figures must know.
+// note returns the caveats that apply to the result's figures.
 func (r *kvResult) note(limit time.Duration) string {
 	var notes []string
 	if rounds := int64(len(r.Rounds)); r.held < rounds && r.Case.Params[len(r.Case.Params)-1].Name == "rate" {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
-// benchOutput is where all commands of `holdfast bench` write what they measured.
+// benchOutput holds the output flags that all commands of `holdfast bench` share.
 type benchOutput struct {
 	format, report string
 	svg            bool

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
-// benchPlan is what the commands have in common that measure settings in rounds, on files in a directory.
+// benchPlan holds the flags of the commands that measure settings in rounds, on files in a directory.
 type benchPlan struct {
 	dir    string
 	full   bool
@@ -109,7 +109,7 @@ func showProgress(status *cli.StatusLine) func(harness.Progress) {
 	}
 }
 
-// explain says what to do about an error.
+// explain adds the remedy to an error.
 func (p *benchPlan) explain(err error) error {
 	why := err
 	if at := (*fs.PathError)(nil); errors.As(err, &at) {

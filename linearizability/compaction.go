@@ -2,7 +2,7 @@ package linearizability
 
 import "math"
 
-// compactions are those that were asked for.
+// compactions holds the compactions that clients have requested.
 type compactions struct {
 	called []sighting // time of call, revision
 	done   []sighting // time of return, revision: acknowledged

@@ -85,7 +85,7 @@ func (c Change) String() string {
 	return "put " + c.KV.String()
 }
 
-// Describe prints what came back for the request.
+// Describe formats the response to the request.
 func (r *Response) Describe(request *Request) string {
 	switch r.Outcome {
 	case Ambiguous:

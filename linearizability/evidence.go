@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// evidence is what any client saw of each revision: the whole of it if there is
-// a log, else the keys that replies and watch events carry.
+// evidence holds the observed changes of each revision: all changes if the history has a log, and otherwise the keys in
+// responses and watch events.
 type evidence struct {
 	complete bool
 	changes  map[int64][]Change // sorted by key, a key once

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Kind is what a request asks for.
+// Kind is the type of a request.
 type Kind uint8
 
 const (
@@ -34,7 +34,7 @@ func (k Kind) MarshalText() ([]byte, error) { return marshalName(kindNames[:], u
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (k *Kind) UnmarshalText(b []byte) error { return unmarshalName(kindNames[:], b, (*uint8)(k)) }
 
-// Outcome is what the client knows of its operation.
+// Outcome tells whether the client saw its operation succeed or fail, or doesn't know.
 type Outcome uint8
 
 const (
@@ -181,8 +181,7 @@ type KeyValue struct {
 	Lease   int64  `json:"lease,omitempty"`
 }
 
-// Response is what the client got. Only with OK do the fields below Error mean
-// anything.
+// Response is the result that the client received. The fields below Error are valid only if Outcome is OK.
 type Response struct {
 	Outcome Outcome `json:"outcome"`
 	Error   string  `json:"error,omitempty"`
@@ -209,10 +208,9 @@ type Change struct {
 	Prev *KeyValue `json:"prev,omitempty"`
 }
 
-// History is all that was recorded of one run.
+// History is the record of one run.
 type History struct {
-	// Base is what the store held before the first operation, at BaseRevision.
-	// An empty store has revision 1; 0 means 1.
+	// Base is the store's content before the first operation, at BaseRevision. An empty store has revision 1; 0 means 1.
 	Base         []KeyValue
 	BaseRevision int64
 	Operations   []Operation

@@ -257,7 +257,7 @@ func merge(steps []*step) *step {
 	return &whole
 }
 
-// guardsOf returns what taking a branch says about single keys.
+// guardsOf returns the conditions on single keys that must have held for the transaction to take the given branch.
 func guardsOf(r *Request, succeeded bool) (guards []test) {
 	if !succeeded && len(r.Compares) > 1 {
 		return nil // any of the comparisons may have failed

@@ -67,8 +67,7 @@ func (r *Recorder) SetLog(log []Change) {
 // Now returns the recorder's time, for the records of watchers.
 func (r *Recorder) Now() int64 { return r.now() }
 
-// History returns what has been recorded so far. Operations under way are
-// ambiguous in it.
+// History returns the history so far. Operations in progress have the outcome Ambiguous.
 func (r *Recorder) History() *History {
 	r.mu.Lock()
 	defer r.mu.Unlock()

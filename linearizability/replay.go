@@ -5,8 +5,7 @@ import "sort"
 // noOperation made a revision: a lease expired.
 const noOperation = -1
 
-// Replay is what happened, by revision, as the witness found it. Watches are
-// checked against it.
+// Replay is the sequence of changes by revision, as the witness has reconstructed it. Watches are checked against it.
 type Replay struct {
 	h         *History
 	Base      int64
@@ -32,7 +31,7 @@ func (p *Replay) assign(revision int64, operation int) { p.operation[revision-p.
 // Last is the newest revision.
 func (p *Replay) Last() int64 { return p.Base + int64(len(p.changes)) }
 
-// At returns what a revision changed, nil outside (Base, Last].
+// At returns the changes of a revision, or nil if the revision is outside (Base, Last].
 func (p *Replay) At(revision int64) []Change {
 	if revision <= p.Base || revision > p.Last() {
 		return nil

@@ -30,8 +30,8 @@ type Verdict struct {
 	Result Result
 	// Reason is a sentence or a few.
 	Reason string
-	// Operations lists what the reason is about, as indexes into
-	// History.Operations; Watch is an index into History.Watches, or -1.
+	// Operations lists the operations that the reason concerns, as indexes into History.Operations. Watch is an index into
+	// History.Watches, or -1.
 	Operations []int
 	Watch      int
 	// Key is set if one key is at fault.

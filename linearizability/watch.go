@@ -208,7 +208,7 @@ func (c *watchChecker) lookUp(e *Change) *Change {
 	return nil
 }
 
-// instead says what the revision did to the key of an event that never happened.
+// instead describes the revision's actual change to the key of an event that never happened.
 func (c *watchChecker) instead(e *Change) string {
 	for _, change := range c.replay.At(e.KV.Mod) {
 		switch {

@@ -53,8 +53,8 @@ type atRevision struct {
 	operation int
 }
 
-// operationsByRevision lists what a window can judge: acknowledged operations
-// on the present, and ambiguous ones that made a revision.
+// operationsByRevision lists the operations that a window can check: acknowledged operations on the current revision,
+// and ambiguous operations that created a revision.
 func operationsByRevision(h *History, replay *Replay) []atRevision {
 	var list []atRevision
 	for i := range h.Operations {

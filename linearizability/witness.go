@@ -195,8 +195,8 @@ func (w *witness) noteGuess(seen, chosen []Change) {
 	}
 }
 
-// effectOf returns what an operation changes in a state; nil if that is
-// nothing, or not what was seen of the state's next revision.
+// effectOf returns the changes that an operation makes to a state. It returns nil if there are none, or if they
+// contradict the evidence for the state's next revision.
 func (w *witness) effectOf(s *State, operation int) []Change {
 	_, changes, possible := s.Try(&w.h.Operations[operation].Request)
 	if !possible || len(changes) == 0 || !w.evidence.fits(s.Revision+1, changes) {
@@ -205,7 +205,7 @@ func (w *witness) effectOf(s *State, operation int) []Change {
 	return changes
 }
 
-// expiry is what the end of the lease of the first deleted key does.
+// expiry returns the changes that the expiry of the first deleted key's lease would make.
 func (w *witness) expiry(seen []Change) []Change {
 	lease := w.state.kvs[seen[0].KV.Key].Lease
 	if !seen[0].Deleted || lease == 0 {

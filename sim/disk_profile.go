@@ -17,7 +17,7 @@ type diskLines struct {
 	profile *diskmodel.Profile // set by finish
 }
 
-// read reads what follows "disk".
+// read parses the arguments of "disk".
 func (d *diskLines) read(t *tokens) error {
 	at := t.Place()
 	if d.first.Line == 0 {

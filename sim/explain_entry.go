@@ -108,7 +108,7 @@ func (x *explainer) onDisk(m *memberView, id raft.EntryID) bool {
 		!slices.Contains(m.Rotten, uint64(id.Index)) && !x.ledger.isPhantom(m.id, id.Index, x.now)
 }
 
-// uncommitted says what an entry's commitment depends on.
+// uncommitted explains the conditions for an entry's commitment.
 func (x *explainer) uncommitted(e *Explanation, id raft.EntryID) {
 	e.cite("§5.3", "raft/commit.go")
 	switch l := x.leader(); {

@@ -148,7 +148,7 @@ func (x *explainer) role(e *Explanation, m *memberView) {
 	}
 }
 
-// rejoin says what a member that has lost its durable state waits for.
+// rejoin explains the wait of a member that has lost its durable state.
 func (x *explainer) rejoin(e *Explanation, m *memberView) {
 	e.say("n%d is not running Raft yet: it has lost durable state, so it may have forgotten votes and acknowledgements.", m.id)
 	e.say("It waits until a leader and a majority of the voters, not counting n%d, readmit it. It then catches up as a learner, and becomes a voter again.", m.id)

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
-// frameRules say what each kind of message is for.
+// frameRules explains the purpose of each kind of message.
 var frameRules = map[string]rule{
 	"RequestPreVote":      {"The sender asks whether the receiver would vote for it in the next term. The request changes no term, so a member that can't win does not disrupt the leader.", "thesis §9.6", "raft/vote.go"},
 	"RequestPreVoteReply": {"A pre-vote is not binding. A member starts a new term only after a majority has granted it a pre-vote.", "thesis §9.6", "raft/election.go"},
@@ -182,7 +182,7 @@ func entryFields(e *Explanation, entries []raft.Entry) {
 	}
 }
 
-// contentWords says what an entry holds.
+// contentWords describes an entry's content.
 func contentWords(entry *raft.Entry) string {
 	switch entry.Type {
 	case raft.EntryNoop:

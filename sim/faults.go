@@ -192,7 +192,7 @@ type faultPlanner struct {
 	repairs []*repair
 	// size is resize's target number of voters.
 	size int
-	// operators are those that have begun a procedure.
+	// operators lists the operators that have begun a procedure.
 	operators []*operator
 	traps     []waitingTrap
 	// sprung describes each operation that a trap has hit (Result.Traps).

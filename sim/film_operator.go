@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// operatorIDs is where the client IDs of operators' requests begin.
+// operatorIDs is the first client ID of operators' requests.
 const operatorIDs = 1 << 30
 
 // filmedChange is an operator's request to change the membership. The simulator hands the request to the member

@@ -4,8 +4,8 @@ import (
 	"reflect"
 )
 
-// storageFilm is what the explorer's storage views draw: disks, MVCC stores and the clients'
-// history. Only the run of a scenario has one.
+// storageFilm holds the data of the explorer's storage views: disks, MVCC stores and the clients' history. Only the run
+// of a scenario has one.
 type storageFilm struct {
 	Disks  []*diskLook  `json:"disks"`
 	Stores []*storeLook `json:"stores"`
@@ -49,7 +49,7 @@ type storageCamera struct {
 	ops      int
 }
 
-// filmedMember is what the camera remembers of one member.
+// filmedMember is the camera's last reading of one member's disk and store.
 type filmedMember struct {
 	disk         *diskLook
 	diskVersion  diskVersion

@@ -25,7 +25,7 @@ type diskLook struct {
 	// Batches are the newest and the damaged batches, in the order of the WAL.
 	Batches []int      `json:"batches"`
 	Files   []dataFile `json:"files"`
-	// Recovery is what a recovery would find if all unsynced writes were lost.
+	// Recovery is the result that a recovery would have if all unsynced writes were lost.
 	Recovery filmedRecovery `json:"recovery"`
 }
 
@@ -38,7 +38,7 @@ type filmedRecovery struct {
 	Lost [][2]uint64 `json:"lost,omitempty"`
 }
 
-// walPlace is where a batch starts.
+// walPlace is the position at which a batch starts.
 type walPlace struct {
 	Segment uint64 `json:"segment"`
 	Offset  int64  `json:"offset"`
@@ -64,13 +64,13 @@ type filmedBatch struct {
 	Pick int `json:"pick,omitempty"`
 }
 
-// batchContent is what a batch holds.
+// batchContent describes the content of a batch.
 type batchContent struct {
 	Kind  string `json:"kind"`
 	Bytes int64  `json:"bytes"`
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
-	// Data and Payload are where the entries' data starts and ends, in bytes after the header.
+	// Data and Payload are the offsets at which the entries' data starts and ends, in bytes after the header.
 	Data    int64 `json:"data"`
 	Payload int64 `json:"payload"`
 	// Synced is the position up to which the WAL was synced when the batch was written.
@@ -86,7 +86,7 @@ type filmedSector struct {
 	Bytes []byte `json:"bytes,omitempty"`
 }
 
-// filmedPlace is what the camera remembers of the batch at one place.
+// filmedPlace is the camera's record of the batch at one position.
 type filmedPlace struct {
 	last int // index in Batches
 	era  diskEra

@@ -36,7 +36,7 @@ func (w *World) revertLimit() string {
 	return ""
 }
 
-// lostDisk is what a member's disk held when it was reverted, wiped or set aside.
+// lostDisk is the content of a member's disk at the time when the disk was reverted, wiped or set aside.
 type lostDisk struct {
 	shadow
 	incarnation raft.Incarnation

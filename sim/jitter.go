@@ -18,7 +18,7 @@ const (
 	wakeDivisor = 16
 )
 
-// readJitter reads what follows "jitter".
+// readJitter parses the argument of "jitter".
 func (s *stated) readJitter(t *tokens) (err error) {
 	at := t.Place()
 	if s.jitter, err = t.Duration(); err == nil && s.jitter > jitterMax {

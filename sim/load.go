@@ -46,7 +46,7 @@ const (
 	loadBytesMax   = 256 << 20
 )
 
-// loadStep reads what follows "load".
+// loadStep parses the arguments of "load".
 func (t *tokens) loadStep() (*loadStep, error) {
 	rest := *t
 	d := &loadStep{name: strings.Join(rest.Rest(), " "), kind: opKinds}

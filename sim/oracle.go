@@ -56,7 +56,8 @@ type outcome struct {
 	at      int64 // when the request was first applied, µs
 }
 
-// commandContent is what a request asks for. Every copy of the request in the log must have the same content.
+// commandContent is the user and the body of a request. Every copy of the request in the log must have the same
+// content.
 type commandContent struct {
 	user string // without the auth revision, which a leader may raise
 	body string

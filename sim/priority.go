@@ -25,7 +25,7 @@ func (p *Plan) drawPriorities(o Options) {
 // prioritiesMax is the number of members that can have a priority.
 const prioritiesMax = 16
 
-// read reads what follows "priority": one number for each member, from member 1 on.
+// read parses the arguments of "priority": one number for each member, from member 1 on.
 func (p *priorities) read(t *tokens) error {
 	for id := 1; id == 1 || !t.Done() && id <= prioritiesMax; id++ {
 		priority, err := t.NumberIn(0, 1000, "as a member's priority")

@@ -69,7 +69,7 @@ type statement struct {
 	cause bool
 	// only is withRule or withoutRule if the statement belongs to one variant.
 	only string
-	// members are those that the statement names; defined are the names that earlier lines define.
+	// members lists the members that the statement names; defined has the names that earlier lines define.
 	members []Target
 	defined []string
 }

@@ -107,7 +107,7 @@ func (e *experiment) readOnce(word string, at syntax.Place, t *tokens) (err erro
 	return err
 }
 
-// read reads what follows "probe": "off", or "put|get [every DURATION] [gap DURATION]".
+// read parses the arguments of "probe": "off", or "put|get [every DURATION] [gap DURATION]".
 func (p *probeSpec) read(t *tokens) (err error) {
 	if p.off = t.Take("off"); p.off {
 		return nil

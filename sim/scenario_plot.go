@@ -27,7 +27,7 @@ const (
 	PlotLatency      PlotKind = "latency"      // the distribution over all requests
 )
 
-// readPlot reads what follows "plot".
+// readPlot parses the arguments of "plot".
 func (s *Scenario) readPlot(t *tokens) error {
 	p := Plot{Kind: PlotKind(t.Peek()), Window: WholeRun}
 	switch p.Kind {

@@ -61,7 +61,7 @@ const (
 // tickChoices divide a second, so that lease TTLs stay exact.
 var tickChoices = []int64{10_000, 5000, 2000, 1000, 500, 250, 200, 100, 50}
 
-// readElection reads what follows "election": a span, and "heartbeat DURATION".
+// readElection parses the arguments of "election": a span, and "heartbeat DURATION".
 func (s *stated) readElection(t *tokens) (err error) {
 	at := t.Place()
 	if s.election, err = t.Span(100); err != nil {
@@ -95,7 +95,7 @@ func (s *stated) readElection(t *tokens) (err error) {
 	return at.Fail("these durations need a tick below 50us; use multiples of 50us, and a spread of 0 or at least 200us")
 }
 
-// readRegion reads what follows "region": a name, and the members, if any.
+// readRegion parses the arguments of "region": a name, and the members, if any.
 func (s *stated) readRegion(t *tokens) error {
 	r := region{name: t.Peek(), at: t.Place()}
 	switch i := s.regionNamed(r.name); {
@@ -122,7 +122,7 @@ func (s *stated) readRegion(t *tokens) error {
 	return nil
 }
 
-// readRoundTrip reads what follows "rtt": two regions or none, and a duration.
+// readRoundTrip parses the arguments of "rtt": two regions or none, and a duration.
 func (s *stated) readRoundTrip(t *tokens) (err error) {
 	trip, start := roundTrip{line: t.LineNumber}, t.Place()
 	named := windowName().MatchString(t.Peek())

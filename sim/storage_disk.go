@@ -88,10 +88,10 @@ func (n *Node) diskVersion() diskVersion {
 // diskImage is a member's disk at one moment, as package wal decodes it.
 type diskImage struct {
 	version diskVersion
-	// cache is what a process reads; durable is what certainly survives a power loss.
+	// cache is the disk as a process reads it; durable is the data that certainly survives a power loss.
 	cache, durable *disk.Mem
 	batches        []imagedBatch
-	// recovery is what a recovery of durable would find, unless err is set.
+	// recovery is the result of a recovery of durable, unless err is set.
 	recovery wal.Report
 	err      error
 }

@@ -8,7 +8,7 @@ import (
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
 
-// record is all that is known of a round when it is judged.
+// record holds the evidence by which a round is checked.
 type record struct {
 	Base         []lin.KeyValue
 	BaseRevision int64

@@ -89,7 +89,8 @@ func (c *clients) name(target int) string {
 	return c.members[target].Name
 }
 
-// credentials are what a client shows to act as a user of a secure cluster; none without a CA.
+// credentials returns the client configuration of a user of a secure cluster, or an empty configuration if there is no
+// CA.
 func credentials(ca *testca.CA, user string) clientv3.Config {
 	switch {
 	case ca == nil:

@@ -63,7 +63,7 @@ func ParseFaults(text string) ([]Fault, error) {
 	return out, nil
 }
 
-// Config is what a run does. A field's zero value is usable only where its comment says so; see Defaults.
+// Config holds the settings of a run. A field's zero value is usable only where its comment says so; see Defaults.
 type Config struct {
 	Binary    string        // server under test
 	Mix       string        // another build of Holdfast, which every second member runs; "" for none
@@ -99,7 +99,7 @@ func insecure(fs []Fault) []Fault {
 	return slices.DeleteFunc(fs, func(f Fault) bool { return f == Renew })
 }
 
-// AllFaults are those that can happen to a cluster of this configuration.
+// AllFaults returns the faults that apply to a cluster of this configuration.
 func (c Config) AllFaults() []Fault {
 	if c.Secure {
 		return Faults()

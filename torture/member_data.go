@@ -13,7 +13,7 @@ import (
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
 
-// memberData is what one member holds of a round, read after all faults are mended.
+// memberData is one member's data of a round, read after all faults have ended.
 type memberData struct {
 	Member   string
 	Log      []lin.Change   // every change after the base revision, in order

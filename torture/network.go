@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// NetworkKind is what the links between members are made of.
+// NetworkKind selects the implementation of the links between members.
 type NetworkKind string
 
 // The kinds.
@@ -54,7 +54,7 @@ const (
 	thisProcess   = -2 // links with this process are never disturbed
 )
 
-// network is what lies between members: proxies or namespaces. Each direction between two members has a condition of
+// network connects the members, through proxies or namespaces. Each direction between two members has a condition of
 // its own.
 type network interface {
 	// configure sets the options by which a cluster's members are started on this network.

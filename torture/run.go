@@ -60,7 +60,7 @@ func Run(ctx context.Context, c Config) (Result, error) {
 	return result, nil
 }
 
-// runner is what the rounds of a run share.
+// runner holds the state that the rounds of a run share.
 type runner struct {
 	config    Config
 	rig       *rig

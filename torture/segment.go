@@ -25,7 +25,7 @@ func destination(packet []byte, first byte) (device int, ok bool) {
 	return int(packet[19] - first), true
 }
 
-// segment is what a router needs of a TCP segment in an IPv4 packet.
+// segment holds the fields that a router needs of a TCP segment in an IPv4 packet.
 type segment struct {
 	from, to         [4]byte
 	fromPort, toPort uint16

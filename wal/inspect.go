@@ -60,7 +60,7 @@ type EntryRow struct {
 	CRC   uint32
 	// Damaged is true if the entry's data fails its CRC.
 	Damaged bool
-	// Offset is where the data starts, in bytes from the start of the batch.
+	// Offset is the position of the data, in bytes from the start of the batch.
 	Offset int64
 }
 

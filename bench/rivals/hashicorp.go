@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/replbench"
 )
 
-// hashicorpCluster is what Consul and Vault replicate with, on the log that goes with it.
+// hashicorpCluster is a cluster of hashicorp/raft, the library of Consul and Vault, with its usual log.
 type hashicorpCluster struct {
 	dir    string
 	nodes  []*raft.Raft

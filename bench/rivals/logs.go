@@ -45,7 +45,7 @@ func (l *etcdLog) Append(records [][]byte) error {
 
 func ptr[T any](v T) *T { return &v }
 
-// raftWALLog is what Consul and Vault write to.
+// raftWALLog adapts hashicorp/raft-wal, the log of Consul and Vault.
 type raftWALLog struct {
 	*raftwal.WAL
 	index uint64

@@ -25,7 +25,7 @@ func (s *sessions) Start(connection int, buf []byte, done grpcclient.Receiver) (
 	return record, s.clients[connection].start(kind, record, done)
 }
 
-// nodes are what the requests are about: as many bytes in each path and value as etcd's keys and values have.
+// nodes describes the znodes of a load. Their paths and values have the sizes of etcd's keys and values.
 type nodes struct {
 	prefix string
 	count  int

@@ -13,10 +13,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/packaging/manual"
 )
 
-// docDir is where the Linux packages install the manual. The alert rules and the units name this folder too.
+// docDir is the folder in which the Linux packages install the manual. The alert rules and the units name this folder
+// too.
 const docDir = "/usr/share/doc/holdfast"
 
-// release is what is packed for one platform.
+// release holds the files and the metadata of one platform's packages.
 type release struct {
 	version string // without the v: 1.2.0, 1.3.0-rc.1
 	system  string

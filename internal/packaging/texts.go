@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// textsOf makes what the command says about itself into manual pages and completions.
+// textsOf generates the manual pages and the shell completions from the binary.
 func textsOf(binary string) ([]file, error) {
 	texts, err := manualOf(binary, nil, "A replicated key-value store for etcd v3 clients")
 	if err != nil {

@@ -146,7 +146,7 @@ func (t *Table) validUser(u *User) bool {
 	return u.Since <= t.revision
 }
 
-// checkRoot returns what is missing before auth can be turned on.
+// checkRoot returns an error unless the user root exists and has the role root, which enabling auth requires.
 func (t *Table) checkRoot() error {
 	u := t.User(Root)
 	switch {

@@ -8,8 +8,7 @@ const Root = "root"
 // NameBytesMax bounds the name of a user or a role.
 const NameBytesMax = 1024
 
-// Access is what a permission grants, or what a request needs. The numbers are
-// etcd's.
+// Access is the kind of access that a permission grants or a request needs. The numbers are etcd's.
 type Access uint8
 
 const (

@@ -44,7 +44,7 @@ type Self struct {
 	Alarms  []state.Alarm
 }
 
-// Actions are what the driver must do after a Tick.
+// Actions lists the driver's tasks after a Tick.
 type Actions struct {
 	Events []replica.Event // to be posted to the replica's core actor
 	// Relink lists peers whose connections are to be closed and dialled again.

@@ -30,9 +30,8 @@ func (s *Store) Compact(rev int64) error {
 	return nil
 }
 
-// kept is what etcd's index says that a compaction at rev keeps, by positions in
-// Changes: with the deletions at rev, as a compaction counts them, or without, as
-// HashKV does.
+// kept returns the positions in Changes of the versions that etcd's index keeps in a compaction at rev. A compaction
+// includes the deletions at rev, and HashKV doesn't.
 func (s *Store) kept(rev int64, deletions bool) map[int]bool {
 	m := map[int]bool{}
 	for _, key := range s.sorted {
@@ -91,8 +90,8 @@ func (s *Store) CompactionHash(c Compaction) mvcc.CompactionHash {
 		Hash: s.hash(c.Revision, c.Before, s.kept(c.Revision, true))}
 }
 
-// QuotaBytes is what counts against the quota: what etcd would hold, but for
-// deletions that compaction has reached.
+// QuotaBytes returns the size that counts toward the quota: the versions that etcd would hold, except for deletions
+// that compaction has reached.
 func (s *Store) QuotaBytes() (n int64) {
 	s.table(s.Compacted, func(_ int, c *Change) {
 		if !c.Deleted() || c.ModRevision > s.Compacted {

@@ -19,11 +19,11 @@ type Store struct {
 	// Compacted is the last compacted revision; -1: never, so that compacting at
 	// 0 works once, as in etcd.
 	Compacted int64
-	// Compactions are all that there were, in order.
+	// Compactions lists all compactions, in order.
 	Compactions []Compaction
-	// Changes are all that there were, in order of revision and within one.
+	// Changes lists all changes, in the order of their main and sub revisions.
 	Changes []Change
-	// Leases are those that exist, with the keys that are attached to each.
+	// Leases maps each existing lease to its attached keys.
 	Leases map[int64]map[string]bool
 
 	keys   map[string][]int // positions in Changes
@@ -177,7 +177,7 @@ func (s *Store) checkPut(q *mvcc.PutRequest) error {
 	return nil
 }
 
-// Put does what mvcc.Store.Put does.
+// Put is the model of mvcc.Store.Put.
 func (s *Store) Put(q *mvcc.PutRequest) (*mvcc.PutResult, error) {
 	if err := s.checkPut(q); err != nil {
 		return nil, err
@@ -187,7 +187,7 @@ func (s *Store) Put(q *mvcc.PutRequest) (*mvcc.PutResult, error) {
 	return w.put(q), nil
 }
 
-// DeleteRange does what mvcc.Store.DeleteRange does.
+// DeleteRange is the model of mvcc.Store.DeleteRange.
 func (s *Store) DeleteRange(q *mvcc.DeleteRangeRequest) *mvcc.DeleteRangeResult {
 	w := writer{Store: s}
 	defer w.end()

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// DataCheck is what the data directory of a stopped member holds, and what a start will make
-// of it. Ids are hexadecimal, as etcdctl prints them.
+// DataCheck describes the data directory of a stopped member, and predicts the outcome of a start. IDs are hexadecimal,
+// as etcdctl prints them.
 type DataCheck struct {
 	DataDir string `json:"data_dir"`
 	WALDir  string `json:"wal_dir,omitempty"`
@@ -42,7 +42,7 @@ type DataCheck struct {
 	Revision  int64  `json:"revision"`
 	Committed int64  `json:"committed_revision"`
 	Keys      int64  `json:"keys"`
-	// Missing says what is known to have been acknowledged and isn't on this disk.
+	// Missing describes the acknowledged data that this disk is known to lack.
 	Missing []string `json:"missing,omitempty"`
 	// LaterStart is as in Recovery. OutdatedWAL is true if LaterStart is set. LastWALDir is then the WAL directory of the
 	// member's last start, if the directory is recorded and is not the one that was read.
@@ -71,7 +71,7 @@ type DataCheck struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// DataVerdict says who is needed for the member's next start.
+// DataVerdict tells whether the member's next start succeeds alone, or needs the cluster or an operator.
 type DataVerdict string
 
 // From best to worst.
@@ -95,7 +95,7 @@ type LogCheck struct {
 	Other []DamagedPlace `json:"other_damage,omitempty"`
 }
 
-// DamagedPlace is where something durable can't be read any more.
+// DamagedPlace locates durable data that has become unreadable.
 type DamagedPlace struct {
 	File   string `json:"file"`
 	Offset int64  `json:"offset"`

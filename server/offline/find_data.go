@@ -115,7 +115,7 @@ func holdsMember(fs disk.FS, p datadir.Place) (bool, error) {
 	return exists, err
 }
 
-// explainMissing says where the log may be that isn't in dir.
+// explainMissing returns an error that suggests other locations of a WAL that isn't in the data directory.
 func explainMissing(fs disk.FS, d DataDirs) error {
 	dir, files := d.Data, d.Place().Files
 	names, err := fs.List(dir)

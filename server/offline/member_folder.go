@@ -22,7 +22,7 @@ func folderOf(fs disk.FS, set *settings.Settings) memberFolder {
 	return memberFolder{datadir.At(fs, set.DataDir, set.WALFlag), set}
 }
 
-// plan returns what a start must do, or the error that refuses the start.
+// plan returns the directory's state, which decides the start's next step, or the error that refuses the start.
 func (f memberFolder) plan() (state datadir.State, restore datadir.Restore, err error) {
 	if state, err = f.Examine(); err != nil {
 		return state, restore, fmt.Errorf("data directory: %w", err)

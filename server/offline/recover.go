@@ -31,8 +31,8 @@ func (d DataDirs) Place() datadir.Place {
 	return place
 }
 
-// Recovery is what a member's disk still tells, and what Recover made of it. Ids are
-// hexadecimal, as etcdctl prints them.
+// Recovery describes the intact data on a member's disk, and the result of Recover. IDs are hexadecimal, as etcdctl
+// prints them.
 type Recovery struct {
 	Member  string `json:"member_id"`
 	Cluster string `json:"cluster_id"`
@@ -48,15 +48,15 @@ type Recovery struct {
 	// committed.
 	Revision  int64 `json:"revision"`
 	Committed int64 `json:"committed_revision"`
-	// Missing says what is known to have been acknowledged and isn't on this disk.
+	// Missing describes the acknowledged data that this disk is known to lack.
 	Missing []string `json:"missing,omitempty"`
 	// ReadErrors has the first I/O error of each file. Missing data may then be intact.
 	ReadErrors []string `json:"read_errors,omitempty"`
 	// LaterStart says why the member's other files disagree with the WAL that was read. Missing then has an entry too.
 	LaterStart string `json:"later_start,omitempty"`
 
-	// NewCluster and NewRevision are those that the member begins with after Recover, and
-	// OldData is where its old data lies.
+	// NewCluster and NewRevision are the member's cluster ID and revision after Recover. OldData is the location of its
+	// old data.
 	NewCluster  string   `json:"new_cluster_id,omitempty"`
 	NewRevision int64    `json:"new_revision,omitempty"`
 	OldData     []string `json:"old_data,omitempty"`

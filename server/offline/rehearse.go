@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
-// RehearseImport returns what Import would return, except for the cluster ID, and creates no member. It keeps
-// no values in memory, so it also works on data that is too large for this machine. A file that can't be read in place,
-// such as a compressed file, is unpacked into a temporary directory.
+// RehearseImport predicts the result of Import, except for the cluster ID, and creates no member. It keeps no values in
+// memory, so it also works on data that is too large for this machine. A file that can't be read in place, such as a
+// compressed file, is unpacked into a temporary directory.
 //
 // If the file is usable, but Import would refuse the directories, the cluster's size or missing writes,
 // RehearseImport returns both the summary and that error.

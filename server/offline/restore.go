@@ -2,11 +2,11 @@ package offline
 
 import "github.com/holdfast-db/holdfast/server/settings"
 
-// Restored is what Restore has made.
+// Restored is the result of a restore.
 type Restored struct {
 	Imported
 	DataDir string
-	// OldData is where the member's earlier data lies now; empty if there was none.
+	// OldData is the new location of the member's earlier data, or empty if there was none.
 	OldData []string
 	// OldRevision is the last revision of that data. It is 0 if the data is unreadable, or is an
 	// earlier restore that has never served.

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
-// SalvageOptions say where data is taken from and put.
+// SalvageOptions selects the source and the destination of Salvage.
 type SalvageOptions struct {
 	// File is the snapshot to make. It must not lie in the member's directories.
 	File string
@@ -22,7 +22,7 @@ type SalvageOptions struct {
 	AcceptLoss bool
 }
 
-// SalvageResult says what is in the file that Salvage has made.
+// SalvageResult describes the file that Salvage has written.
 type SalvageResult struct {
 	File  string `json:"file"`
 	Bytes int64  `json:"bytes"`
@@ -30,8 +30,8 @@ type SalvageResult struct {
 	Recovery
 }
 
-// Salvage writes what is intact of a stopped member's data as a snapshot in etcd's format. It
-// changes nothing in the member's directories.
+// Salvage writes the intact data of a stopped member as a snapshot in etcd's format. It changes nothing in the member's
+// directories.
 func Salvage(d DataDirs, o SalvageOptions) (SalvageResult, error) {
 	if err := d.checkOutside(o.File); err != nil {
 		return SalvageResult{}, err

@@ -147,8 +147,8 @@ type formerGate struct {
 	from        Origin
 }
 
-// addGates adds them to --feature-gates, wherever that was set. What it says itself
-// wins, and so does the stronger of two origins, which comes first.
+// addGates adds the gates of former flags to --feature-gates, whatever that option's origin. A gate that the list
+// already has keeps its value, so the stronger of two origins, which comes first, wins.
 func (s *Set) addGates() error {
 	r := s.byName["feature-gates"]
 	for _, g := range s.gates {

@@ -36,7 +36,7 @@ func (r *row) shownDefault() string {
 	return r.preset
 }
 
-// help says what a flag is for, and how Holdfast differs.
+// help returns a flag's help text, with Holdfast's difference from etcd.
 func (r *row) help() string {
 	switch r.Class {
 	case Adapted:

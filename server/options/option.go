@@ -31,7 +31,7 @@ type Option struct {
 	Key string
 	// FileOnly options are no flags.
 	FileOnly bool
-	// Class and Why say what the option does here, Help what it is for.
+	// Class and Why describe the option's effect in Holdfast, and Help its purpose.
 	Class Class
 	Why   string
 	Help  string

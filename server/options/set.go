@@ -38,7 +38,7 @@ type Set struct {
 	// passedOver has, by option, the file's value over which a variable won, or the default from a
 	// variable over which the file won.
 	passedOver map[string]string
-	// parsedAs has what YAML makes of the file's text values that look like numbers or booleans, by option.
+	// parsedAs has, by option, the YAML value of each text in the file that looks like a number or a boolean.
 	parsedAs map[string]string
 	// address returns the machine's address; tests replace it.
 	address func() (string, error)
@@ -56,7 +56,7 @@ type row struct {
 	unitless bool
 }
 
-// Origin says where a value came from.
+// Origin is the source of a value.
 type Origin struct {
 	Kind OriginKind
 	Name string // the variable, or the file's path
@@ -322,7 +322,7 @@ func (s *Set) otherDataDirs() (dirs []string) {
 	return dirs
 }
 
-// warning returns what the operator should know about a value, "" for nothing.
+// warning returns the operator's warning about a value, or "".
 func (r *row) warning() string {
 	switch {
 	case r.origin.Kind == FromDefault:

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// unit is what a numeric option counts.
+// unit is the unit of a numeric option.
 type unit struct {
 	name     string
 	bytes    int64         // of one, if the unit is a size

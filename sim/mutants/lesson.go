@@ -88,7 +88,7 @@ func (l *lesson) list(reveal bool) {
 	}
 }
 
-// reveal shows what was changed.
+// reveal prints the mutant's edits.
 func (l *lesson) reveal(m *mutant) {
 	fmt.Fprintf(l.out, "bug %s: %s\n", m.id, m.name)
 	for _, e := range m.edits {

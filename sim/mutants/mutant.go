@@ -13,7 +13,7 @@ import (
 type mutant struct {
 	// id is a number, with a letter if there are several mistakes of one class.
 	id string
-	// name says what is wrong, in a few words.
+	// name describes the bug in a few words.
 	name string
 	// edits replace text that must stand exactly once in its file.
 	edits []edit
@@ -41,7 +41,7 @@ type edit struct{ file, old, new string }
 var mutants = slices.Concat(raftMutants, readMutants, memberMutants, logMutants, lifeMutants, checkpointMutants, addressMutants, operatorMutants, recoveryMutants, secretMutants, snapshotMutants, lateSnapshotMutants, joinerMutants,
 	storeMutants, watchMutants, leaseMutants, diskMutants, mendMutants, historyMutants, lateMutants, creditMutants, shortcutMutants, requestMutants, sequenceMutants, foundingMutants, idleMutants, loadMutants, siteMutants, otherMutants)
 
-// area is where the mistake sits: the package of its first edit.
+// area returns the package of the mutant's first edit.
 func (m *mutant) area() string {
 	if len(m.edits) == 0 {
 		return ""

@@ -36,7 +36,7 @@ func heading(w io.Writer) {
 	fmt.Fprintf(w, "%-4s %-64s %5s %7s  %s\n", "", "mutant", "seeds", "time", "verdict")
 }
 
-// tally counts how mutants ended.
+// tally counts the mutants by verdict.
 type tally struct {
 	bySim, byTests, harmless, waiting, survived int
 	seeds                                       []int // needed, in ascending order

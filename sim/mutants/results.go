@@ -107,7 +107,7 @@ func (r *results) tidy(list []mutant) error {
 	return os.WriteFile(r.name, b.Bytes(), 0o644)
 }
 
-// inOrder lists what is known of the mutants as they stand now.
+// inOrder returns the results that match the mutants' current edits, in the order of the list.
 func (r *results) inOrder(list []mutant) (rows []outcome) {
 	for i := range list {
 		m := &list[i]

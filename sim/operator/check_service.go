@@ -134,7 +134,7 @@ func (w *world) observeExit(p *process, err error) {
 	}
 }
 
-// overdue returns what the cluster has yet to do by itself, according to the last probe.
+// overdue returns a failure for the first automatic recovery that the last probe shows to be incomplete.
 func (w *world) overdue() *Failure {
 	for _, m := range w.machines {
 		w.excuseYielded(m)

@@ -51,7 +51,7 @@ func (p *process) saveHome(stopped bool) {
 
 func (p *process) removed(id raft.NodeID) bool { return p.Replica.Apply.State().Removed(uint64(id)) }
 
-// address is where the machine's process listens.
+// address returns the URL at which the machine's process listens.
 func (m *machine) address() string {
 	if m.moved {
 		return m.url + movedSuffix

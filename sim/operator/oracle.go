@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// oracle records what physically happened.
+// oracle records the true history of logs and snapshots.
 type oracle struct {
 	root      *entry
 	heads     []*entry          // the last committed entry of each history

@@ -22,7 +22,7 @@ var (
 	pageJS string
 )
 
-// Page is what is drawn. Times are µs; nodes are numbered from 1.
+// Page holds the data that the report draws. Times are µs; nodes are numbered from 1.
 type Page struct {
 	Title   string `json:"title"`
 	Verdict string `json:"verdict"` // passed, crashed, unsafe or stuck
@@ -56,7 +56,7 @@ type Fact struct {
 	Value string `json:"value"`
 }
 
-// Action is something that was done to the cluster.
+// Action is a fault or an operator's action in the run.
 type Action struct {
 	At    int64  `json:"at"`
 	For   int64  `json:"for"`   // 0: it has no end of its own

@@ -259,7 +259,7 @@ func (f *simFlags) options(seed uint64) sim.Options {
 	return o
 }
 
-// settings are those that all runs of a campaign share.
+// settings returns the settings that all runs of a campaign share.
 func (f *simFlags) settings() simSettings {
 	return simSettings{Nodes: f.nodes, Chaos: f.chaos.Seconds(), Faults: strings.Join(f.faults, ","), Porcupine: f.porcupine, Twice: f.twice, Scenario: f.scenario + f.paramFlags(), BatchPolicy: f.policy, Bug: f.bug,
 		DiskProfile: f.disk.text, Protocol: strings.TrimSpace(f.protocolFlags())}

@@ -74,7 +74,7 @@ func (f *simFlags) fileName(seed uint64) string {
 	return fmt.Sprintf("seed-%d", seed)
 }
 
-// commands are those that show a run in a browser, repeat it with a trace, and cut a failing one down.
+// commands returns the commands that show a run in a browser, repeat the run with a trace, and shrink a failing run.
 func (f *simFlags) commands(r *sim.Result) []string {
 	var list []string
 	if f.hasProtocol() {

@@ -48,7 +48,7 @@ func MetricsJSON(m *sim.Metrics) any {
 	return object{"probes": probes, "windows": windows}
 }
 
-// trafficFigures are those that each load has.
+// trafficFigures lists the figures that each load has.
 var trafficFigures = []string{"acknowledged", "failed", "unanswered", "throughput", "mean", "p50", "p90", "p99", "max"}
 
 // named returns the figures with these names, in the order of sim.Figures.

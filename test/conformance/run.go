@@ -130,7 +130,7 @@ func hasCases(name string, names []string) bool {
 	return false
 }
 
-// outputOf returns what a case itself printed.
+// outputOf returns a case's own output.
 func outputOf(name, out string) string {
 	_, rest, _ := strings.Cut(out, "=== RUN   "+name+"\n")
 	if end := caseBegan.FindStringIndex(rest); end != nil {

@@ -79,7 +79,7 @@ var (
 // Holdfast's doesn't.
 const passwordless = "dan"
 
-// hashOf is what a client may send instead of hashedPassword: bcrypt's text in base64.
+// hashOf is the hash that a client may send instead of hashedPassword: bcrypt's text in base64.
 const (
 	hashedPassword = "hashed"
 	hashOf         = "JDJhJDA0JGdKQWQwYm1seC9qbnpYcVVndmdZOS5iT0t2N0dRUU80Yy5sSmVMYkhCNnc4VDYvRi52Ymhp"

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// method is how a request with one reply is sent: over gRPC, and as JSON ("" if it has no path).
+// method has the gRPC path of a unary call, and its JSON path, or "" if there is none.
 type method struct {
 	path, json string
 	empty      proto.Message // of the reply's type

@@ -32,7 +32,7 @@ type watchLog struct {
 	cancels    map[string]int // by reason
 }
 
-// watchHistory is what one watcher received, from its creation on.
+// watchHistory holds the responses that one watcher has received since its creation.
 type watchHistory struct {
 	title      string
 	start      int64 // the requested revision
@@ -234,7 +234,7 @@ func showKV(kv *mvccpb.KeyValue) string {
 	return fmt.Sprintf("%q=%q c%d m%d v%d l%d", kv.Key, value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 }
 
-// transcript returns all that the stream has sent, one line for each response or event.
+// transcript returns the stream's responses, one line for each response or event.
 func (w *watchLog) transcript() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -15,7 +15,7 @@ const (
 	blockBytes  = 4096
 )
 
-// site is where a fault is to be: on the disk of a stopped member, and in its log at the record of a key.
+// site is the target of a fault: the disk of a stopped member and, in its log, the record of a key.
 type site struct {
 	server *server
 	member *proc.Member
@@ -94,7 +94,7 @@ var snapshotFaults = []fault{
 
 func (s site) super() string { return filepath.Join(s.member.WALDir(), "super") }
 
-// newestSuper returns where the superblock's newest version begins, one of two copies.
+// newestSuper returns the offset of one of the two copies of the superblock's newest version.
 func newestSuper(file string) (at int64, err error) {
 	b, err := os.ReadFile(file)
 	newest := uint64(0)

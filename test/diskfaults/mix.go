@@ -34,7 +34,7 @@ type mixRound struct {
 	began   time.Time // when the last member was started
 }
 
-// diskState is what the harness knows of a disk that a member starts with.
+// diskState is the harness's record of the disk with which a member starts.
 type diskState struct {
 	identity wal.Identity              // before the fault
 	copied   int                       // acknowledged keys when the copy was taken

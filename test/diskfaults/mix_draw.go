@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// fate is what becomes of a member's disk while the member is down.
+// fate is the change to a member's disk while the member is down.
 type fate int
 
 const (
@@ -39,7 +39,7 @@ const (
 	allOld          // all members; they are upgraded while they are down
 )
 
-// draw is all that happens in one round. It depends on nothing but the seed.
+// draw holds the random choices of one round. It depends on nothing but the seed.
 type draw struct {
 	seed     uint64
 	releases releases

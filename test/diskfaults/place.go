@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// record is what a member wrote to its log at once, with its header, padding and trailer.
+// record locates one write to a member's log, with its header, padding and trailer.
 type record struct {
 	file       string
 	start, end int64

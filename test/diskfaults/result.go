@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// result is what became of a cluster of three after a fault.
+// result is the outcome of a fault in a cluster of three.
 type result struct {
 	Server       string  `json:"server"`
 	Where        where   `json:"where"`

@@ -8,7 +8,7 @@ type server struct {
 	// segmentBytes is the size of a file of its log.
 	segmentBytes int64
 	records      func(walDir string) ([]record, error)
-	// lengthAt is where a record says how long it is: a little-endian number of lengthBytes bytes.
+	// lengthAt is the offset of a record's length, which is a little-endian number of lengthBytes bytes.
 	lengthAt, lengthBytes int64
 	flags                 map[string]string
 }

@@ -37,7 +37,7 @@ import (
 	"github.com/holdfast-db/holdfast/test/runner"
 )
 
-// variant is how the clients connect.
+// variant selects the clients' authentication and TLS.
 type variant struct {
 	name          string
 	password, tls bool

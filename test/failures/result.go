@@ -18,7 +18,7 @@ import (
 // The outcomes of a call, besides its errors.
 const succeeds, blocks = "succeeds", "blocks"
 
-// result is what one call did on one server.
+// result is the outcome of one call on one server.
 type result struct {
 	Outcome string  `json:"outcome"` // succeeds, blocks, or an error's code and text
 	Seconds float64 `json:"seconds"` // for an established call, since the condition began

@@ -81,7 +81,7 @@ func parseFlags() (o options, err error) {
 	return o, nil
 }
 
-// checkHost says what to install.
+// checkHost returns an error that names the programs that this machine lacks.
 func checkHost() error {
 	if _, err := os.Stat("/etc/debian_version"); err != nil || runtime.GOARCH != "amd64" {
 		return errors.New("the guest is made from this machine's own distribution; run the check on Debian for amd64")

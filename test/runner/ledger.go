@@ -11,7 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Fate is what a trial should do to a key. It is also the key's prefix.
+// Fate is the expected effect of a trial on a key. It is also the key's prefix.
 type Fate string
 
 const (

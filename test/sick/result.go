@@ -35,7 +35,7 @@ const (
 
 var kinds = []string{puts, reads, leases, watches}
 
-// symptoms counts what the clients of one way have tried, and what has failed, by kind.
+// symptoms counts the attempts and the failures of one group of clients, by kind.
 type symptoms struct {
 	Tried     map[string]int `json:"tried"`
 	Failed    map[string]int `json:"failed"`

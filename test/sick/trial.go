@@ -24,7 +24,7 @@ const (
 	pollInterval  = 50 * time.Millisecond
 )
 
-// plan is what all trials of a run have in common.
+// plan holds the settings that all trials of a run share.
 type plan struct {
 	ways        []way
 	observation time.Duration

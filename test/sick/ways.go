@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// way is how a group of clients connects.
+// way describes the library and the route by which a group of clients connects.
 type way struct {
 	name  string
 	jetcd bool // otherwise the clients use client/v3

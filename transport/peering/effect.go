@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// EffectKind says what the driver must do.
+// EffectKind identifies a task for the driver.
 type EffectKind uint8
 
 const (

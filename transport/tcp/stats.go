@@ -15,7 +15,7 @@ import (
 // PeerStats describes this member's connections with one peer.
 type PeerStats struct {
 	ID raft.NodeID
-	// Path is how frames reach the peer. Via is the relaying member, if Path is transport.PathRelayed.
+	// Path is the route by which frames reach the peer. Via is the relaying member, if Path is transport.PathRelayed.
 	Path transport.Path
 	Via  raft.NodeID
 	// Connected is true if frames reach the peer over some path, and ActiveSince is when that began. etcd's

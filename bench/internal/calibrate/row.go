@@ -34,8 +34,7 @@ type Row struct {
 	Server    Figures    `json:"server"`
 	Simulator Prediction `json:"simulator"`
 	Benchmark Prediction `json:"benchmark"`
-	// Jitter is how late this machine's timers were during the real measurement, on average. The
-	// simulator gets this value.
+	// Jitter is the mean delay of this machine's timers during the real measurement. The simulator gets this value.
 	Jitter time.Duration `json:"jitter_ns"`
 }
 

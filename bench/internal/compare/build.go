@@ -61,7 +61,7 @@ func build(ctx context.Context, dir string, plan *Plan) (*programs, error) {
 	return p, err
 }
 
-// origin says what was measured, and where.
+// origin identifies the measured builds and the machine.
 type origin struct {
 	Commit  string `json:"commit"` // followed by anything that makes the run non-standard
 	Etcd    string `json:"etcd,omitempty"`

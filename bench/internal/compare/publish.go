@@ -95,7 +95,7 @@ func (p pair) advantage() versus.Ratio {
 // publishable excludes the difference to a control run, which serves a goal and may be negative.
 func (p pair) publishable() bool { return p.metric != addedLatency && p.comparable() }
 
-// origins lists where the entries were measured, the most frequent origin first.
+// origins lists the distinct origins of the entries, the most frequent first.
 func origins(entries []entry) (list []origin) {
 	count := map[origin]int{}
 	for _, e := range entries {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
-// layout is what a file's blocks were before a record is written into them.
+// layout is the state of a file's blocks before a record is written into them.
 type layout string
 
 const (

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// methods are all that the system has; the first is the one of Holdfast's log. Go's Sync is F_FULLFSYNC here, the only
-// one that reaches beyond the drive's cache.
+// methods lists this system's sync methods; Holdfast's WAL uses the first. Go's Sync is F_FULLFSYNC here, the only
+// method that flushes the drive's cache.
 var methods = []method{
 	{name: "F_FULLFSYNC", sync: fullSync},
 	{name: "fsync", sync: func(f *os.File, _, _ int64) error { return unix.Fsync(int(f.Fd())) }, lossy: lossyCache},

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// methods are all that the system has; the first is the one of Holdfast's log.
+// methods lists this system's sync methods; Holdfast's WAL uses the first.
 var methods = []method{
 	{name: "fdatasync", sync: func(f *os.File, _, _ int64) error {
 		return repeat(func() error { return unix.Fdatasync(int(f.Fd())) })

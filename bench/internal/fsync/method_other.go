@@ -2,7 +2,7 @@
 
 package fsync
 
-// methods are those that each system has; the first is the one of Holdfast's log.
+// methods lists the sync methods that every system has; Holdfast's WAL uses the first.
 var methods = []method{
 	{name: "fsync", sync: fullSync},
 	{name: "none", lossy: lossyNone},

@@ -23,7 +23,7 @@ var (
 
 const recordsMax = 512
 
-// usual is how Holdfast's log writes for a single client.
+// usual is the setting that matches the writes of Holdfast's WAL for a single client.
 var usual = setting{methods[0], recycled, 1, 1, false}
 
 // busyOne is the usual setting beside programs that compute.

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// slow is what 99 of 100 syncs of a leader's disk should stay below; etcd's guide has the same limit. Each write of a
-	// client waits for one, and the next batch waits behind it.
+	// slow is the limit for the p99 sync latency of a leader's disk; etcd's guide has the same limit. Each write waits for
+	// a sync, and the next batch waits behind that sync.
 	slow = 10 * time.Millisecond
 
 	// unsure is how many times the p50 of one round may be that of another before the verdict says so.
@@ -74,7 +74,7 @@ func (v *Verdict) judgeTail(one *harness.Result) {
 	}
 }
 
-// explainLoad says what busy processors do to the tail, and why: from what Linux counts.
+// explainLoad adds advice if Linux's scheduler statistics show that busy processors cause the tail latency.
 func (v *Verdict) explainLoad(one, busy *harness.Result) {
 	p99, undisturbed, idle := busy.Percentile(99), busy.UndisturbedPercentile(99), one.Percentile(99)
 	if p99 < 2*idle || p99 < 2*undisturbed {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/socket"
 )
 
-// Options say whom to connect to.
+// Options has the server's address and the client's credentials.
 type Options struct {
 	Network string      // "" is tcp; unix for a socket in the file system
 	Address string      // host:port, or a path

@@ -75,7 +75,7 @@ func (h *requestHeaders) resize(size uint32) {
 	clear(h.blocks)
 }
 
-// headers are what counts of a reply's headers or trailers.
+// headers holds the fields of a response's headers or trailers that the client uses.
 type headers struct {
 	httpStatus, grpcStatus, message string
 }

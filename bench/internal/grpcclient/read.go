@@ -28,7 +28,7 @@ func (c *Conn) read() {
 	}
 }
 
-// explain says what an error of the reading side means.
+// explain turns an error of the connection's reader into an error for the user.
 func (c *Conn) explain(err error) error {
 	var connection http2.ConnectionError
 	var socket *net.OpError

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Findings are what a verdict says in words.
+// Findings holds the text of a verdict: its problems and its advice.
 type Findings struct {
 	Problems []string `json:"problems"` // why the figures prove nothing; mostly none
 	Advice   []string `json:"advice"`
@@ -28,7 +28,7 @@ func (f *Findings) Say(format string, args ...any) {
 	f.Advice = append(f.Advice, fmt.Sprintf(format, args...))
 }
 
-// Under lists them, a point on each line, below a line that says what they are.
+// Under formats the findings as a list below the given heading.
 func (f *Findings) Under(head string) string {
 	var b strings.Builder
 	if len(f.Problems) > 0 {
@@ -41,7 +41,7 @@ func (f *Findings) Under(head string) string {
 	return b.String()
 }
 
-// Find returns what was measured of the case with these parameters, nil if nothing was.
+// Find returns the result of the case with these parameters, or nil if that case wasn't measured.
 func Find(results []Result, params []Param) *Result {
 	i := slices.IndexFunc(results, func(r Result) bool { return slices.Equal(r.Case.Params, params) && len(r.Rounds) > 0 })
 	if i < 0 {

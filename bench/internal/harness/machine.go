@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Machine is what the figures depend on. A text is empty where the system doesn't tell, and where the machine only sends
-// requests: then those about a disk are.
+// Machine describes the hardware and software of a measurement. A field is empty if the system doesn't report it. The
+// fields about the disk are also empty if the machine only sends requests.
 type Machine struct {
 	CPU          string `json:"cpu"`
 	Cores        int    `json:"cores"`

@@ -38,7 +38,8 @@ func cpuName(info string) string {
 // mount is a line of /proc/self/mountinfo.
 type mount struct{ device, point, fileSystem, source, options string }
 
-// findMount returns what a directory lies on: the mount with the longest path, and of several at one place the last.
+// findMount returns the mount that contains dir: the mount with the longest path and, among mounts at the same path,
+// the last.
 func findMount(table, dir string) (found mount, ok bool) {
 	for line := range strings.Lines(table) {
 		m, err := parseMount(line)
@@ -84,8 +85,9 @@ func unescape(text string) string {
 	return b.String()
 }
 
-// writeCache is what the kernel knows of the drive's cache. A partition has the queue of its disk; a file system over
-// several devices, such as btrfs, has a number that is no device's, so that the source has to tell.
+// writeCache returns the mode of the drive's cache, as the kernel reports it. A partition uses the queue of its disk. A
+// file system over several devices, such as btrfs, has a device number of its own, so the mount's source identifies the
+// drive.
 func writeCache(m mount) string {
 	device := m.device
 	var source unix.Stat_t

@@ -84,7 +84,7 @@ func (r *Report) usual() string {
 	return "Baseline: " + strings.ReplaceAll(r.Results[0].Case.Name(), "/", ", ") + ". Other rows name what differs."
 }
 
-// label says what differs from the first case.
+// label lists the parameters in which case i differs from the first case.
 func (r *Report) label(i int) string {
 	var parts []string
 	for at, p := range r.Results[i].Case.Params {

@@ -45,7 +45,7 @@ func (p *Plan) Remote(ctx context.Context, w io.Writer) error {
 	return out.Encode(last)
 }
 
-// Follow reads what Remote writes, until its end.
+// Follow reads the progress and the results that Remote writes, until the stream ends.
 func Follow(r io.Reader, progress func(Progress)) (results []Result, err error) {
 	in := gob.NewDecoder(r)
 	for {

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
-// Report is what a command prints at the end.
+// Report holds a benchmark's results and verdict, which the command prints at the end.
 type Report struct {
 	Name    string // of the benchmark, such as Fsync
 	Step    string // what a step is, in the singular

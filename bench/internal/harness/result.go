@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/versus"
 )
 
-// Result is what was measured of one case.
+// Result holds the measurements of one case.
 type Result struct {
 	Case    *Case
 	Latency *hdrhistogram.Histogram // of a step, in nanoseconds, over all rounds and workers
@@ -23,7 +23,7 @@ type Result struct {
 	Skipped      error // why the case can't be measured here, nil if it was
 }
 
-// Round is what one round says of a case.
+// Round holds the measurements of one case in one round.
 type Round struct {
 	Steps         int64
 	PerSecond     float64 // steps of all workers

@@ -35,14 +35,14 @@ type Case struct {
 	Measure func(ctx context.Context, slice time.Duration, to *Result) error
 }
 
-// Worker does what is measured, on a goroutine of its own.
+// Worker performs the measured operation, on its own goroutine.
 type Worker interface {
-	// Step does it once. ErrFull ends the round early, for all workers of the case.
+	// Step performs the operation once. ErrFull ends the round early, for all workers of the case.
 	Step() error
 	Close() error
 }
 
-// ErrFull is what a worker returns that has no room for another step in this round.
+// ErrFull is returned by a worker that has no space for another step in this round.
 var ErrFull = errors.New("no room for another step")
 
 // Name is the case's name among benchmarks: sync=fsync/layout=append.
@@ -54,7 +54,7 @@ func (c *Case) Name() string {
 	return strings.Join(parts, "/")
 }
 
-// Plan says what to measure and for how long.
+// Plan lists the cases to measure, and the number and length of the rounds.
 type Plan struct {
 	Cases    []Case
 	Rounds   int
@@ -138,7 +138,7 @@ func (r *Result) measure(ctx context.Context, p *Plan) (err error) {
 	return nil
 }
 
-// run is what one worker did in one round.
+// run holds the measurements of one worker in one round.
 type run struct {
 	latency, undisturbed *hdrhistogram.Histogram
 	took                 time.Duration // by all steps

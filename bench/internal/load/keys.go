@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Keys are what a load reads and writes: PREFIX/00000000 to the number before Count.
+// Keys describes the keys of a load: Count keys, from PREFIX/00000000 on.
 type Keys struct {
 	Prefix     string // with the slash at its end
 	Count      int
@@ -122,7 +122,7 @@ func (k Keys) sample() []byte { return []byte(k.Prefix + strings.Repeat("?", key
 
 func (k Keys) value() []byte { return bytes.Repeat([]byte{'?'}, k.ValueBytes) }
 
-// randomMore is what the random bytes have beyond a value's length: so many values are different.
+// randomMore is the number of random bytes beyond a value's length, and thus the number of distinct values.
 const randomMore = 64 << 10
 
 func (k Keys) template(method string, message proto.Message) *template {

@@ -24,7 +24,7 @@ type slot struct {
 	current atomic.Pointer[connection]
 }
 
-// connection is what a slot has: a connection, or the reason why there is none.
+// connection is the content of a slot: a connection, or the error that prevented it.
 type connection struct {
 	*grpcclient.Conn
 	err error

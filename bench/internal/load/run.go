@@ -42,7 +42,7 @@ type Run struct {
 	Mixed    bool            // the Outcome also has the latencies of reads and of writes
 }
 
-// Outcome is what a Run measured.
+// Outcome holds the measurements of a Run.
 type Outcome struct {
 	Latency *hdrhistogram.Histogram // of answered requests, and of those that waited in vain, in nanoseconds
 	Late    *hdrhistogram.Histogram // by how much requests were sent too late, because this program got no processor

@@ -118,7 +118,7 @@ func (p *putAnswer) End(err error) {
 	}
 }
 
-// Message is what a watcher hears: that it is there, or one or several events.
+// Message handles a watch response, which confirms the watch's creation or carries events.
 func (f *fanOut) Message(m []byte) {
 	at := bytes.Index(m, f.mark[:])
 	if at < 0 {

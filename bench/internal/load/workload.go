@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Settings say what the requests of a workload are like.
+// Settings holds the parameters of a workload's requests.
 type Settings struct {
 	Limit    int64 // keys in the answer of a list
 	Reads    int   // of a hundred requests of a mixed load
@@ -22,7 +22,7 @@ type Workload struct {
 	kind
 }
 
-// kind is how a workload's requests are made: calls of an operation, or something that has to be opened.
+// kind defines a workload's requests, either as unary calls of an operation or as a Sender that must be opened.
 type kind struct {
 	fill   bool // the keys must be there before
 	calls  func(Keys, Settings) Operation

@@ -47,8 +47,8 @@ func (c *Cluster) drop(ctx context.Context, method string, request proto.Message
 	return nil
 }
 
-// Drop is what a Dropper does with the arguments that follow its own: an address, a method, and a message in hex. It prints
-// how many bytes the answer had.
+// Drop is the program behind a Dropper. It takes an address, a method and a message in hex, makes that call, and prints
+// the response's size in bytes.
 func Drop(ctx context.Context, args []string, out io.Writer) error {
 	if len(args) != 3 {
 		return errors.New("expected an address, a method and a message")

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 )
 
-// Work is something that a server has to do beside its clients' requests.
+// Work is a task that a server must perform beside its clients' requests.
 type Work struct {
 	Name string
 	Does string

@@ -25,7 +25,7 @@ type Experiment struct {
 	RTT, SyncDelay time.Duration
 	// Disk, if not nil, replaces the real syncs and SyncDelay. Each member has its own disk.
 	Disk *diskmodel.Profile
-	// Method is how the real syncs are made.
+	// Method is the method of the real syncs.
 	Method fsync.Choice
 }
 

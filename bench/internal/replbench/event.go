@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// event is what happens to a member's core: one of its fields.
+// event is an input of a member's core. Only one of its fields is set.
 type event struct {
 	message   *raft.Message
 	proposal  *proposal

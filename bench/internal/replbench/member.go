@@ -86,7 +86,7 @@ func (m *member) bring(ev event) {
 	}
 }
 
-// step takes all that has gathered.
+// step handles all queued events.
 func (m *member) step() {
 	m.events = m.box.Take(m.events)
 	lowload.Process.Events(len(m.events))
@@ -167,7 +167,7 @@ func (m *member) holds(hold bool, t batching.Timer) bool {
 	return hold
 }
 
-// carryOut does what raft has decided.
+// carryOut performs Raft's output.
 func (m *member) carryOut() {
 	for {
 		credit := raft.Credit{Persist: !m.writing && !m.holds(m.gate.HoldWrite(m.node)), ApplyBytes: defaults.ApplyBytesMax}

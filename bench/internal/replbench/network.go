@@ -16,7 +16,7 @@ func connectInMemory(members []*member) {
 	}
 }
 
-// peer is what a member's links report to.
+// peer receives the callbacks of a member's connections.
 type peer struct{ member *member }
 
 func (p *peer) OnFrame(_ raft.NodeID, _ raft.Incarnation, f transport.Frame) error {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Verdict says what each setting gains or costs.
+// Verdict reports the gain or cost of each setting.
 type Verdict struct {
 	harness.Findings
 	Ratios []Ratio `json:"ratios,omitempty"`

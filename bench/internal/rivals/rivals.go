@@ -30,7 +30,7 @@ func Build(ctx context.Context, root, tool string) error {
 	return nil
 }
 
-// Order is what the program is to measure.
+// Order specifies the measurement that the program must run.
 type Order struct {
 	What   string // wal or replication
 	Dir    string // on the disk that is measured

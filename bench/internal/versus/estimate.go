@@ -16,7 +16,7 @@ const (
 	equalLow, equalHigh = 0.9, 1.1
 )
 
-// Outcome is what the rounds prove about a ratio.
+// Outcome is the conclusion that the rounds support about a ratio.
 type Outcome string
 
 const (

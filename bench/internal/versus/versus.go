@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Ratio is what one server has of a figure, by what another one has.
+// Ratio is one server's figure divided by another server's.
 type Ratio struct {
 	Median float64 `json:"median"` // one's median by the other's
 	Low    float64 `json:"low"`    // of the rounds

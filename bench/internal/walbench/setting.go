@@ -91,7 +91,7 @@ func sizeText(bytes int) string {
 	return strconv.Itoa(bytes)
 }
 
-// lossy says what a power failure may take; "" for nothing.
+// lossy returns a warning if a power failure can lose data under this setting, and otherwise "".
 func (s setting) lossy() string {
 	if s.policy.Safe() {
 		return ""

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Verdict says what the policies gain and cost here, and how the log compares with others.
+// Verdict reports the gain and cost of each sync policy, and compares the WAL with other logs.
 type Verdict struct {
 	harness.Findings
 	// GroupGain is how many times as many records a second are stored with one sync for 64 as with one for each.

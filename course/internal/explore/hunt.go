@@ -132,7 +132,7 @@ func (b *bugs) hint(ctx context.Context, q *Request) (string, error) {
 	return runner.Shrink(ctx, rebuild.Run{Seed: q.Seed, Faults: q.Faults})
 }
 
-// reveal shows what was changed.
+// reveal returns the edits of the planted bug.
 func (b *bugs) reveal(ctx context.Context, bug string) (string, error) {
 	if err := checkBug(bug); err != nil {
 		return "", err

@@ -22,14 +22,14 @@ type Request struct {
 	// The run then lasts until Until, µs.
 	Acts  []string `json:"acts,omitempty"`
 	Until int64    `json:"until,omitempty"`
-	// Do is what the reader did: lines such as "at event 812 crash 2".
+	// Do lists the reader's actions, as lines such as "at event 812 crash 2".
 	Do []string `json:"do,omitempty"`
 	// Bug is the ID of the scenario's rule, to remove that rule, or of any mutant; "" for none.
 	Bug string `json:"bug,omitempty"`
 	// Faults are the only ones that may happen in a drawn run, separated by commas.
 	Faults string `json:"faults,omitempty"`
-	// From is where the film begins, µs; 0: at the beginning, or, of a seed that fails, a
-	// while before it does.
+	// From is the time at which the film begins, in µs. If From is 0, the film begins with the run, or shortly before a
+	// seed's failure.
 	From int64 `json:"from,omitempty"`
 	// Why asks for an explanation of something in the run. The Answer then has only its Why.
 	Why *sim.Subject `json:"why,omitempty"`

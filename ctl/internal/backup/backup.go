@@ -27,7 +27,7 @@ const (
 	backupSuffix = ".db"
 )
 
-// backupResult is what a backup prints.
+// backupResult is the output of the command backup.
 type backupResult struct {
 	File     string   `json:"file"`
 	Endpoint string   `json:"endpoint"`

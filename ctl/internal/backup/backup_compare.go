@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// succession is what the contents of two snapshot files show about their histories.
+// succession is the relation between two snapshot files' histories, as far as their contents show it.
 type succession int
 
 const (

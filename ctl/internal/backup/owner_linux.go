@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk/durable"
 )
 
-// keepOwner gives what root has made in a member's directories to their owner, who couldn't start the member otherwise.
-// What belongs to somebody else stays so, and so does a file that has a name elsewhere, too.
+// keepOwner transfers the files that root has created in a member's directories to the directories' owner, who couldn't
+// start the member otherwise. Files of other users, and files with another hard link, keep their owners.
 func keepOwner(dirs ...string) (err error) {
 	if os.Geteuid() != 0 {
 		return nil

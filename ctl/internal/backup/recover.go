@@ -129,7 +129,7 @@ func setDataAside(p *cli.Printer, dirs offline.DataDirs) error {
 	return p.Print(map[string][]string{"old_data": old}, "old data: %s. Start the member as before; it rejoins its cluster automatically, after holdfast member add if the cluster doesn't list it\n", strings.Join(old, ", "))
 }
 
-// moveBack is what puts the old data back after the new one was set aside.
+// moveBack returns the shell commands that restore the old data after the new data was set aside.
 func moveBack(dirs offline.DataDirs, old []string) string {
 	to := dirs.Place().List()
 	commands := ""

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
-// access is what the user's roles permit. The server refuses a whole range if any part of the range is not permitted,
-// so the console reads only the permitted parts. The server alone enforces permissions.
+// access holds the key ranges that the user's roles permit. The server refuses a whole range if any part of the range
+// is not permitted, so the console reads only the permitted parts. The server alone enforces permissions.
 type access struct {
 	read, write spans
 	hidden      bool // the user is restricted, but the roles are unknown; read and write then hold all keys

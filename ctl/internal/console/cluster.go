@@ -36,7 +36,7 @@ type cluster struct {
 	surveyed  time.Time
 }
 
-// session is what an operation works with.
+// session holds the client, the permissions and the timeout of an operation.
 type session struct {
 	*clientv3.Client
 	*access

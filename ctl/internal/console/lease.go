@@ -92,7 +92,7 @@ func (c *session) revoke(ctx context.Context, id int64) error {
 	return err
 }
 
-// revocation is what revoking a lease would delete.
+// revocation describes the keys that the revocation of a lease would delete.
 type revocation struct {
 	Exists bool        `json:"exists"`
 	Count  int         `json:"count"`

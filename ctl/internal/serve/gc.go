@@ -21,7 +21,7 @@ const (
 	// gcPercentGrowing is for a member whose data grows fast, as while it reads the end of its log
 	// or another's snapshot: each collection goes through all of it.
 	gcPercentGrowing = 50
-	// gcPercentStarting is for one that reads its own snapshot: next to nothing is garbage.
+	// gcPercentStarting applies while a member loads its own snapshot, which produces almost no garbage.
 	gcPercentStarting = 400
 	gcPeriod          = time.Second
 )
@@ -55,7 +55,7 @@ func tuneGC(stop <-chan struct{}) {
 	}
 }
 
-// collector is how Go's was set.
+// collector holds the current setting of Go's garbage collector, and the measurements behind that setting.
 type collector struct {
 	percent   int
 	live      uint64

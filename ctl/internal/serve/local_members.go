@@ -136,7 +136,7 @@ func (c *localCluster) startExited() {
 	}
 }
 
-// summary tells how to use the cluster.
+// summary returns the instructions for using the cluster.
 func (c *localCluster) summary() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\nThe cluster is ready. Data: %s\n", c.dataDir)

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/server"
 )
 
-// softLimitPeriod is how soon the soft limit follows memory that is allocated off the heap.
+// softLimitPeriod is the interval at which the soft limit is adjusted for memory outside the heap.
 const softLimitPeriod = 200 * time.Millisecond
 
 // limitPeriod is how often the container's limit is read; a container can be resized.

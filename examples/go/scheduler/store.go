@@ -236,8 +236,8 @@ func (s *store) release(ctx context.Context, c *claim) error {
 	})
 }
 
-// next returns what happens to the task's key after a run: it is deleted, or due again. Runs that were missed because
-// no worker was there are skipped.
+// next returns the operation on the task's key after a run: a deletion, or a put with the next due time. Runs that were
+// missed because no worker was there are skipped.
 func (t task) next(now time.Time) (clientv3.Op, error) {
 	if t.Every == 0 {
 		return clientv3.OpDelete(tasksPrefix + t.ID), nil

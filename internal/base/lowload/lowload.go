@@ -14,7 +14,7 @@ const (
 	// A batch of up to fewEvents events, or a frame of up to fewBytes, doesn't count as load.
 	fewEvents = 3
 	fewBytes  = 2 << 10
-	// unitCost is what a larger batch or frame adds to the level, per fewEvents or fewBytes.
+	// unitCost is the amount that a larger batch or frame adds to the level, per fewEvents or fewBytes.
 	unitCost = 2 * time.Millisecond
 	// lowLevel is the highest level of low load.
 	lowLevel = 30 * time.Millisecond

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// equivalents lists what Windows returns where POSIX systems return the key. Overlapped socket calls can return the
-// ERROR_ form in place of the WSA form.
+// equivalents maps a POSIX error number to the numbers that Windows returns instead. Overlapped socket calls can return
+// the ERROR_ form in place of the WSA form.
 var equivalents = map[syscall.Errno][]syscall.Errno{
 	syscall.EADDRINUSE:      {windows.WSAEADDRINUSE},
 	syscall.EADDRNOTAVAIL:   {windows.WSAEADDRNOTAVAIL},

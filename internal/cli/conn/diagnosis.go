@@ -43,7 +43,7 @@ func (d *Diagnosis) NoAnswer() error {
 	return fmt.Errorf("%s doesn't respond: the machine is down, or a firewall blocks the connection", address)
 }
 
-// Address returns what to dial.
+// Address returns the network and the address to dial.
 func (d *Diagnosis) Address() (network, address string) {
 	if scheme, path, found := strings.Cut(d.Endpoint, ":"); found && (scheme == "unix" || scheme == "unixs") {
 		return "unix", strings.TrimPrefix(path, "//")

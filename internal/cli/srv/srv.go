@@ -29,7 +29,7 @@ const (
 	proofTimeout  = 5 * time.Second
 )
 
-// Query says what to look up, and how.
+// Query holds the parameters of a DNS SRV lookup.
 type Query struct {
 	Domain string
 	Name   string // suffix of the services; "" for none

@@ -202,7 +202,7 @@ func (k *BusyKey) Add(other *BusyKey, factor float64) {
 	k.Requests, k.Bytes, k.Work = k.Requests+factor*other.Requests, k.Bytes+factor*other.Bytes, k.Work+factor*other.Work
 }
 
-// Times says where a request's time went. docs/diagnosis.md defines the parts.
+// Times divides a request's duration into parts. docs/diagnosis.md defines the parts.
 type Times struct {
 	Queue    time.Duration `json:"queue_ns"`
 	Quorum   time.Duration `json:"quorum_ns"`

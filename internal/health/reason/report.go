@@ -84,7 +84,7 @@ type Link struct {
 	Via string `json:"via_id,omitempty"`
 	// Error is why this member can't dial the peer, if that is known.
 	Error string `json:"error,omitempty"`
-	// UnlistedURL is where this member has dialed the peer, if the cluster doesn't list that URL.
+	// UnlistedURL is the URL at which this member has dialed the peer, if the cluster doesn't list that URL.
 	UnlistedURL string `json:"unlisted_url,omitempty"`
 }
 

@@ -18,7 +18,7 @@ var searchWorker []byte
 
 var (
 	keywordComment = regexp.MustCompile(`^<!-- search: (.+) -->\n*$`)
-	// keywordParagraph is how such a comment reaches the generator's index.
+	// keywordParagraph matches such a comment in the form in which it reaches the generator's index.
 	keywordParagraph = regexp.MustCompile(`<p>search-keywords: (.*?)</p> ?`)
 )
 

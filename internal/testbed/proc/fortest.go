@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// T is what this file's functions use of a *testing.T. Importing package testing would make it a part of the
-// holdfast command, which runs torture on this package.
+// T is the subset of *testing.T that this file uses. Importing package testing would make it a part of the holdfast
+// command, which runs torture on this package.
 type T interface {
 	Helper()
 	Context() context.Context

@@ -17,7 +17,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
-// readyLine is what a server prints once it serves linearizable requests; harnesses wait for these very words.
+// readyLine is the message that a server prints once it serves linearizable requests. Harnesses wait for this exact
+// text.
 const readyLine = "ready to serve client requests"
 
 // ErrNotRunning is returned for an operation that needs a live process.
@@ -31,7 +32,7 @@ type Member struct {
 	PeerURL   string // SCHEME://HOST:PORT, as others dial it
 	Dir       string // has all files of this member
 	DataDir   string // Dir/data, made by the server
-	// ListenPeerURL is where the member listens for peers: PeerURL, unless Options.PeerURL names a proxy.
+	// ListenPeerURL is the URL at which the member listens for peers: PeerURL, unless Options.PeerURL names a proxy.
 	ListenPeerURL string
 	LogPath       string // Dir/log, appended to at every start
 
@@ -236,7 +237,7 @@ func (m *Member) Pid() int {
 	return m.process.Cmd.Process.Pid
 }
 
-// Log returns all that the member has printed since its last start.
+// Log returns the member's output since its last start.
 func (m *Member) Log() ([]byte, error) {
 	m.mu.Lock()
 	l := m.process

@@ -127,7 +127,7 @@ func (c *cutter) structure(s *types.Struct) *types.Struct {
 	return types.NewStruct(fields, nil)
 }
 
-// hidden is what remains of another package's type: whether it can be compared, and what constants of it are made of.
+// hidden returns a stand-in for another package's type, which keeps only the type's comparability or its basic type.
 func hidden(t *types.Named) types.Type {
 	switch basic, ok := t.Underlying().(*types.Basic); {
 	case ok:

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Axis says what is measured along a line of a plot.
+// Axis describes one axis of a plot.
 type Axis struct {
 	Name  string
 	Log   bool                 // each step is a factor; values of 0 or less are left out

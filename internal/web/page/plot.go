@@ -41,7 +41,7 @@ type Bars struct {
 	Reference float64
 }
 
-// Row is what was measured of one case.
+// Row holds the measurements of one case.
 type Row struct {
 	Label     string
 	Values    []float64 // one for each series; NaN: none

@@ -28,7 +28,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
-// Kind says what memory is used for.
+// Kind is the purpose of an allocation.
 type Kind uint8
 
 const (

@@ -29,7 +29,7 @@ var (
 // pollInterval is the interval at which a waiting probe looks at the member again.
 const pollInterval = 50 * time.Millisecond
 
-// Member is what a probe asks about a running member. No method waits for Raft or the disk.
+// Member is a probe's interface to a running member. No method waits for Raft or the disk.
 type Member interface {
 	// Condition returns the member's current conditions, other than NotServing.
 	Condition() Set

@@ -49,7 +49,7 @@ func DefaultConfig() Config {
 // Wanted reports whether a service is configured.
 func (c *Config) Wanted() bool { return c.Endpoints != "" }
 
-// Check returns what is wrong, in etcd's words where it has some.
+// Check validates the configuration, and uses etcd's error texts where they exist.
 func (c *Config) Check() error {
 	switch {
 	case (c.Token == "") != (c.Endpoints == ""):

@@ -27,7 +27,7 @@ type Method struct {
 	openEnded               bool
 }
 
-// Services are those that a gRPC server offers.
+// Services lists the services of a gRPC server.
 type Services interface {
 	GetServiceInfo() map[string]grpc.ServiceInfo
 }

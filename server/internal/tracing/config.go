@@ -5,7 +5,7 @@ import "errors"
 // SamplingRateMax means every request.
 const SamplingRateMax = 1_000_000
 
-// Config is what an operator can set.
+// Config holds the operator's settings for tracing.
 type Config struct {
 	Enabled bool
 	// Address is the collector's host and port.
@@ -23,8 +23,7 @@ func DefaultConfig() Config {
 	return Config{Address: "localhost:4317", ServiceName: "etcd"}
 }
 
-// Check returns what is wrong, in etcd's words. While tracing is off, nothing
-// is checked.
+// Check validates the configuration, and uses etcd's error texts. While tracing is off, nothing is checked.
 func (c *Config) Check() error {
 	switch {
 	case !c.Enabled:

@@ -83,7 +83,7 @@ func (c *corruptionCheck) culprit(first, second peerhttp.Hash, peers []peerhttp.
 	return 0, false
 }
 
-// mismatch returns what is wrong with a peer's answer, "" for nothing.
+// mismatch describes the inconsistency in a peer's response, or returns "" if there is none.
 func mismatch(first, second, peer peerhttp.Hash) string {
 	switch {
 	case peer.Present > second.Present:

@@ -157,7 +157,7 @@ func (w *etcdWAL) addEntry(index uint64, write bool) {
 	}
 }
 
-// writeIn returns the one of writeRequests that an entry's data has, or 0.
+// writeIn returns the field number from writeRequests that an entry's data contains, or 0.
 func writeIn(request []byte) protowire.Number {
 	const v2 = 2 // the request of the v2 API, or its method if the data is such a request itself
 	for len(request) > 0 {

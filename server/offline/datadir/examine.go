@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
-// State is what the next start must do before it opens the data.
+// State classifies a data directory by the step that the next start must take before it opens the data.
 type State int
 
 const (

@@ -40,7 +40,7 @@ func (p Place) List() []string { return slices.Compact([]string{p.Files, p.WAL})
 type Dirs struct {
 	FS   disk.FS
 	Data string // --data-dir
-	// Folder is where a running member has its data, and Older is where the older layout has the data.
+	// Folder is the location of a running member's data, and Older is the location in the older layout.
 	Folder, Older Place
 }
 
@@ -125,7 +125,8 @@ func HasSnapshots(fs disk.FS, dir string) bool {
 // ErrMoving means that a part of the data is in each layout.
 var ErrMoving = errors.New("start the member, which completes the move")
 
-// Find returns where the data is, or where a command must create data. After ErrMoving, the place is the folder.
+// Find returns the location of the data, or the location at which a command must create data. After ErrMoving, the
+// place is the folder.
 func (d Dirs) Find() (Place, error) {
 	if d.has(d.Folder.Files, moveNote) {
 		return d.Folder, fmt.Errorf("a start has not finished moving the data to %s: %w", d.Folder.Files, ErrMoving)

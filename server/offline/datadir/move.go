@@ -43,7 +43,7 @@ type move struct {
 	WALInPlace bool `json:"wal_in_place,omitempty"`
 }
 
-// Moved says where a move has put the files that the member doesn't use.
+// Moved holds the new locations of the files that the member doesn't use.
 type Moved struct {
 	// Etcd is a data directory for etcd, with etcd's files; "" if there were no such files.
 	Etcd string

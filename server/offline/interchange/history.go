@@ -14,9 +14,8 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// outline is what the loader must know of a history in advance: its keys in
-// order, and which of the versions at or below the compacted revision is the
-// last of its key. The others were removed by a compaction, or would be.
+// outline summarizes a history for the loader, which needs the keys in order, and each key's last version at or below
+// the compacted revision. A compaction has removed the earlier versions, or would remove them.
 type outline struct {
 	compacted, last int64
 	raised          int64 // see mvcc.SnapshotMeta

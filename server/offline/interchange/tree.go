@@ -211,7 +211,7 @@ func (l *level) appendElements(b []byte, at, count int) []byte {
 	return b
 }
 
-// end writes what is left and returns the page at the top.
+// end writes the remaining rows, and returns the root page.
 func (w *treeWriter) end() (top uint64, err error) {
 	if len(w.levels) == 0 {
 		w.levels = make([]level, 1)

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Summary is what Verify has counted.
+// Summary holds the counts of a file that Verify has read.
 type Summary struct {
 	Revision int64
 	Versions int64 // of all keys, deleted ones included

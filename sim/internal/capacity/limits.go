@@ -57,7 +57,7 @@ func readQuantity(t *syntax.Line, units []unit, least, most int64, want string) 
 	return 0, t.Want(want)
 }
 
-// ReadBandwidth reads what follows "bandwidth": a rate, or "off".
+// ReadBandwidth parses the argument of "bandwidth": a rate, or "off".
 func (l *Limits) ReadBandwidth(t *syntax.Line) (err error) {
 	if !t.Take("off") {
 		l.bytesPerSecond, err = readQuantity(t, rateUnits, 1e4, 1e11, "a rate from 10kB/s to 100GB/s (12.5MB/s, 100Mbit/s), or off")
@@ -65,7 +65,7 @@ func (l *Limits) ReadBandwidth(t *syntax.Line) (err error) {
 	return err
 }
 
-// ReadCPU reads what follows "cpu": "message TIME", "byte TIME", or both in that order.
+// ReadCPU parses the arguments of "cpu": "message TIME", "byte TIME", or both in that order.
 func (l *Limits) ReadCPU(t *syntax.Line) (err error) {
 	if t.Peek() != "message" && t.Peek() != "byte" {
 		return t.Want("a time per message, per byte or both (cpu message 20us byte 1ns)")

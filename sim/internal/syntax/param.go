@@ -47,7 +47,7 @@ func (s *Params) Names() (names []string) {
 	return names
 }
 
-// Declare reads what follows "param".
+// Declare parses the arguments of "param".
 func (s *Params) Declare(t *Line) error {
 	p := Param{Name: t.Peek(), at: t.Place()}
 	if !paramName().MatchString(p.Name) {

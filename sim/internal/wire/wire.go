@@ -174,7 +174,7 @@ func (e *Endpoint) ReviewKeys() { e.update(nil) }
 // End stops the process. Its peers notice nothing until CloseSockets or their read timeout.
 func (e *Endpoint) End() { e.ended = true }
 
-// CloseSockets does what the kernel does after the process has exited.
+// CloseSockets closes the sockets, as the kernel does after the process has exited.
 func (e *Endpoint) CloseSockets() {
 	e.ended = false
 	for _, c := range e.Table.Conns() {

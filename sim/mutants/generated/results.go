@@ -12,7 +12,7 @@ import (
 
 const labelsFile = home + "/labels.txt"
 
-// result is all that is known about a mutant. The tests run only if the mutant survives the simulators.
+// result holds a mutant's verdicts and its label. The tests run only if the mutant survives the simulators.
 type result struct {
 	*mutant   `json:"-"`
 	label     `json:"-"`

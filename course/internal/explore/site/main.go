@@ -31,7 +31,7 @@ func main() {
 	}
 }
 
-// site is what both forms are made of.
+// site holds the files from which both forms of the site are built.
 type site struct {
 	page    map[string][]byte // by name
 	runtime []byte            // Go's own script that starts a module

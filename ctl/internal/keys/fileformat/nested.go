@@ -191,7 +191,7 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 	return r.add(f.at, changeset.Entry{Key: key, Value: value})
 }
 
-// checkLosses records what the keys can't express of the node at a path. list has the node's children.
+// checkLosses records the properties of the node at a path that keys can't express. list has the node's children.
 func (r *reader) checkLosses(path []string, n *yaml.Node, list []field) {
 	lose := func(loss Loss) {
 		key := strings.Join(path, r.separator)

@@ -109,7 +109,7 @@ func (f *archiveFlags) liveHistory(ctx context.Context, s changeset.Store, from 
 	return "", fmt.Errorf("%s; to use the point anyway, add --history %s", doubt, from.History)
 }
 
-// author says who made a change, and when.
+// author identifies the user and the time of a change.
 type author struct {
 	archive.Point
 	user    string

@@ -150,8 +150,8 @@ func (ca *CA) IssueClient(commonName string) (old *tls.Certificate, err error) {
 	return old, nil
 }
 
-// Client is what the client with this common name connects with: at each handshake the newest certificate issued to it,
-// and the authorities that are trusted by then.
+// Client returns the TLS configuration of the client with this common name. Each handshake uses the client's newest
+// certificate, and the authorities that are trusted at that time.
 func (ca *CA) Client(commonName string) *tls.Config {
 	return ca.config(func() *tls.Certificate {
 		ca.mu.Lock()
@@ -160,7 +160,7 @@ func (ca *CA) Client(commonName string) *tls.Config {
 	})
 }
 
-// ClientWith is what a client connects with that shows this certificate, which may be revoked or replaced.
+// ClientWith returns the TLS configuration of a client with this certificate, which may be revoked or replaced.
 func (ca *CA) ClientWith(cert *tls.Certificate) *tls.Config {
 	return ca.config(func() *tls.Certificate { return cert })
 }
