@@ -135,7 +135,7 @@ func (c *benchCluster) prepare(ctx context.Context, w load.Workload, s load.Sett
 // removeWithin is how long the end of a benchmark may take.
 const removeWithin = time.Minute
 
-// close removes what the benchmark wrote, also after Ctrl-C.
+// close deletes the benchmark's keys, also after Ctrl-C.
 func (c *benchCluster) close(ctx context.Context) error {
 	defer c.session.Close()
 	defer c.Pool.Close()

@@ -92,7 +92,7 @@ func newBenchKV() *cobra.Command {
 	return cmd
 }
 
-// bind adds the flags that say what is sent.
+// bind adds the flags that define the requests.
 func (b *benchKV) bind(cmd *cobra.Command) {
 	fs := cmd.Flags()
 	fs.IntSliceVar(&b.rates, "rate", nil, "requests per second in an open loop; separate several rates with commas")

@@ -68,7 +68,7 @@ func (b *benchLocal) costs(ctx context.Context, c *local.Cluster, status *cli.St
 	return []harness.Result{result}, err
 }
 
-// weigh measures what is there, and what a start takes with it.
+// weigh measures the resources that the loaded cluster uses, and the cost of a restart.
 func weigh(ctx context.Context, c *local.Cluster, status *cli.StatusLine, settle time.Duration) (metrics []harness.Metric, err error) {
 	add := func(unit string, value float64) { metrics = append(metrics, harness.Metric{Unit: unit, Value: value}) }
 	memory := func(suffix string) error {

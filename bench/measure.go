@@ -269,7 +269,7 @@ func (m *kvMeasurement) list() (results []harness.Result) {
 	return results
 }
 
-// judge says in words and plots what the figures mean.
+// judge adds the verdict's text and plots to the report.
 func (m *kvMeasurement) judge(r *harness.Report) {
 	var words strings.Builder
 	for i, c := range m.clusters {

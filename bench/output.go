@@ -26,7 +26,7 @@ func (o *benchOutput) addFlags(cmd *cobra.Command) {
 	fs.BoolVar(&o.svg, "svg", false, "with --report: also write each plot as a separate SVG file")
 }
 
-// check is for before the measurement, so that nobody waits for a result that can't be written.
+// check validates the output flags before the measurement, so that nobody waits for a result that can't be written.
 func (o *benchOutput) check() error {
 	if !slices.Contains(harness.Formats, o.format) {
 		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--output must be one of %s (set to %q)", strings.Join(harness.Formats, ", "), o.format))

@@ -34,7 +34,7 @@ func (p *benchPlan) addFlags(cmd *cobra.Command, slice time.Duration) {
 	p.output.addFlags(cmd)
 }
 
-// check takes the directory, and refuses what can't be measured or written.
+// check reads the directory argument, and validates the flags.
 func (p *benchPlan) check(args []string) error {
 	p.dir = "."
 	if len(args) > 0 {

@@ -27,8 +27,8 @@ func (p *benchPlan) orRivals(set bool, what string, alone measureFunc) measureFu
 	}
 }
 
-// withRivals measures what (wal or replication) together with other programs' in bench/rivals, which has their packages.
-// Where that can't be built it says so and returns nothing.
+// withRivals runs the benchmark named by what (wal or replication) in bench/rivals, which links the other libraries. If
+// that program can't be built, withRivals prints the reason and returns no results.
 func (p *benchPlan) withRivals(ctx context.Context, status *cli.StatusLine, what string) ([]harness.Result, error) {
 	dir, err := os.MkdirTemp("", "holdfast-rivals-")
 	if err != nil {

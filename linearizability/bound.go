@@ -14,7 +14,7 @@ import (
 //   - a write whose value no read returned explains nothing, and is left out;
 //   - likewise a deletion, if no operation found the key missing after its call.
 //
-// The last two hold for certain only if all that is known of the key are values:
+// The last two hold for certain only if all observations of the key are values:
 // an answer that a key merely exists might be due to a write that was never read,
 // and so might the outcome of a comparison, even in an ambiguous transaction.
 // Where more is known, such writes are among all and not in lean.
@@ -78,8 +78,8 @@ func (o *observations) note(s *step, returned int64) {
 	}
 }
 
-// deadline returns by when an ambiguous write was made, if it was, and whether
-// anything observed may be due to it.
+// deadline returns the latest time at which an ambiguous write can have taken effect, and whether any observation may
+// be due to that write.
 func (o *observations) deadline(s *step, call int64) (returned int64, needed bool) {
 	if !s.after.present {
 		return math.MaxInt64, o.absent >= call

@@ -5,22 +5,21 @@ import (
 	"time"
 )
 
-// Options of a check. The zero value is the usual.
+// Options configures a check. The zero value selects the defaults.
 type Options struct {
 	// LeasesExpire allows revisions without an operation if they delete exactly
 	// the keys of one lease. Set it if the workload uses leases.
 	LeasesExpire bool
-	// PerKeyTimeout bounds each search of the per-key and values checks. 20 s.
+	// PerKeyTimeout bounds each search of the per-key and values checks. The default is 20 s.
 	PerKeyTimeout time.Duration
 	// Windows is how many full-state windows are checked, spread over the
-	// history. 4; negative: none.
+	// history. The default is 4, and a negative number means none.
 	Windows int
-	// WindowOperations bounds the operations of a window. 500.
+	// WindowOperations bounds the operations of a window. The default is 500.
 	WindowOperations int
-	// WindowTimeout bounds the search in one. 10 s.
+	// WindowTimeout bounds the search in one window. The default is 10 s.
 	WindowTimeout time.Duration
-	// NoSearch leaves out all searches of Porcupine: what is left takes one look
-	// at each operation.
+	// NoSearch skips all of Porcupine's searches. The remaining checks visit each operation once.
 	NoSearch bool
 	// IgnoreRevisions checks the history by its values alone, as if it had no
 	// revisions and no log. NoSearch overrides it.
@@ -48,11 +47,10 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// Check runs all checks. If the witness finds no order, those that build on it
-// (real time, watches, windows) are left out; the per-key search runs all the same.
-// The values check runs if the history has no log and its revisions don't decide.
-// For a history without revisions, the report has only the two searches.
-// The timeouts are in real time, also for a history in virtual time.
+// Check runs all checks. If the witness finds no order, Check skips the checks that need that order (real time,
+// watches, windows), but still runs the per-key search. The values check runs if the history has no log and its
+// revisions don't decide. For a history without revisions, the report has only the two searches. The timeouts are in
+// real time, also for a history in virtual time.
 func Check(h *History, options Options) *Report {
 	options.setDefaults()
 	report := &Report{}

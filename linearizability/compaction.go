@@ -54,9 +54,8 @@ func highest(list []sighting, time int64) int64 {
 	return top
 }
 
-// checkRevisionErrors compares reads of old revisions with the compactions.
-// Members compact at their own pace, so a serializable read may still find what
-// another member has dropped.
+// checkRevisionErrors compares reads of old revisions with the compactions. Members compact at their own pace, so a
+// serializable read may still find a revision that another member has dropped.
 func checkRevisionErrors(h *History, _ *Replay, seen []sighting) Verdict {
 	c := gatherCompactions(h)
 	k := known{rest: seen}

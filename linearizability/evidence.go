@@ -47,7 +47,7 @@ func (e *evidence) note(c Change) {
 	e.last = max(e.last, c.KV.Mod)
 }
 
-// noteResponse leaves out what was read without values.
+// noteResponse records the versions in a response, except for versions that were read without values.
 func (e *evidence) noteResponse(r *Response) {
 	if r.Outcome == Failed {
 		return
@@ -77,8 +77,8 @@ func (e *evidence) noteWatch(w *Watch) {
 
 func (e *evidence) at(revision int64) []Change { return e.changes[revision] }
 
-// fits reports whether changes can be what was seen of a revision: exactly that
-// if there is a log, at least that otherwise.
+// fits reports whether changes match the evidence for a revision. They must equal the evidence if there is a log, and
+// include the evidence otherwise.
 func (e *evidence) fits(revision int64, changes []Change) bool {
 	seen := e.changes[revision]
 	if e.complete && len(seen) != len(changes) {

@@ -39,7 +39,7 @@ type Outcome uint8
 
 const (
 	// Ambiguous: it may have happened, once, at any time after the call, or may
-	// still happen. The zero value: so is an operation that never returned.
+	// still happen. This is the zero value, and thus the outcome of an operation that never returned.
 	Ambiguous Outcome = iota
 	// OK: it has happened, and the response says how.
 	OK
@@ -82,7 +82,7 @@ type Operation struct {
 	// Session numbers a connection to one member: within it header revisions
 	// never fall, even for serializable reads. 0: no such promise.
 	Session int64 `json:"session,omitempty"`
-	// Member that was asked. The checks don't use it.
+	// Member is the member that received the request. The checks don't use it.
 	Member   string   `json:"member,omitempty"`
 	Request  Request  `json:"request"`
 	Response Response `json:"response"`
@@ -92,7 +92,7 @@ type Operation struct {
 type Request struct {
 	Kind Kind   `json:"kind"`
 	Key  string `json:"key,omitempty"`
-	// End of the keys, exclusive: "" is the one key, "\x00" all keys from Key on.
+	// End is the exclusive end of the range: "" selects only Key, and "\x00" all keys from Key on.
 	End string `json:"end,omitempty"`
 
 	Value       string `json:"value,omitempty"` // Put
@@ -201,7 +201,7 @@ type Response struct {
 
 // Change is one key changed by one revision.
 type Change struct {
-	// KV after the change. Of a deletion only Key and Mod.
+	// KV is the version after the change. A deletion has only Key and Mod.
 	KV      KeyValue `json:"kv"`
 	Deleted bool     `json:"deleted,omitempty"`
 	// Prev is the version before, nil if there was none.
@@ -215,10 +215,9 @@ type History struct {
 	BaseRevision int64
 	Operations   []Operation
 	Watches      []Watch
-	// Log, if not nil, is every change above BaseRevision, in order: a watch of
-	// all keys that was kept to the end, or a member's log. It resolves
-	// what ambiguous operations did. Prev is not looked at. It is not trusted: it
-	// must fit the operations as well.
+	// Log, if not nil, has every change above BaseRevision, in order. It comes from a member's log, or from a watch of all
+	// keys that ran to the end. The log resolves the effects of ambiguous operations. Its Prev fields are ignored. The log
+	// isn't trusted: it must also fit the operations.
 	Log []Change
 }
 

@@ -57,9 +57,8 @@ func (s *State) remove(key string) {
 	}
 }
 
-// Try runs a request without changing the store. It returns the response that
-// a client must get and the changes; all of them stand at Revision+1, and with
-// none the revision stays. possible is false if the request can only fail
+// Try runs a request without changing the store. It returns the response that a client must get, and the changes. All
+// changes have revision Revision+1; without changes, the revision stays. possible is false if the request can only fail
 // (IgnoreValue or IgnoreLease without a key).
 func (s *State) Try(r *Request) (response Response, changes []Change, possible bool) {
 	a := attempt{state: s, possible: true}
@@ -75,7 +74,7 @@ func (s *State) Try(r *Request) (response Response, changes []Change, possible b
 	return response, a.changes, true
 }
 
-// Commit applies what Try returned.
+// Commit applies the changes that Try has returned.
 func (s *State) Commit(changes []Change) {
 	if len(changes) == 0 {
 		return
@@ -90,8 +89,8 @@ func (s *State) Commit(changes []Change) {
 	}
 }
 
-// attempt is one request under way. What it has changed so far hides the
-// state, since requests of a transaction see those before them.
+// attempt is one request in progress. Its overlay hides the state, because each request of a transaction sees the
+// changes of the earlier requests.
 type attempt struct {
 	state    *State
 	overlay  map[string]*KeyValue // nil: deleted
@@ -168,7 +167,7 @@ func (a *attempt) scan(key, end string) []KeyValue {
 	return found
 }
 
-// inRange has etcd's rules: no end means the one key, "\x00" no upper bound.
+// inRange follows etcd's rules: an empty end selects only key, and "\x00" means no upper bound.
 func inRange(k, key, end string) bool {
 	switch end {
 	case "":

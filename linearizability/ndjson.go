@@ -24,7 +24,7 @@ import (
 // must be valid UTF-8.
 const historyVersion = 1
 
-// ErrMalformed is wrapped by the errors of Read about what it read.
+// ErrMalformed is wrapped by the errors that Read returns for invalid input.
 var ErrMalformed = errors.New("linearizability: malformed history")
 
 const (

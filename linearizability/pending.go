@@ -72,9 +72,8 @@ func (p *pending) inTime(operation int, revision int64) bool {
 	return p.h.Operations[operation].Call <= first
 }
 
-// candidates are the operations that might change the key, the earliest call
-// first: of those that do the same, it leaves the later ones for revisions that
-// came later.
+// candidates returns the operations that might change the key, the earliest call first. Among equivalent operations,
+// the later calls thus remain for later revisions.
 func (p *pending) candidates(key string) []int {
 	all := append(slices.Clone(p.byKey[key]), p.wide...)
 	slices.SortStableFunc(all, p.earlier)
@@ -87,10 +86,9 @@ func (p *pending) possible(operation int, revision int64) bool {
 	return response.Outcome != OK || response.Revision >= revision // else a revocation that had ended before
 }
 
-// explain assigns the revision after the state's to one of the operations and
-// returns its changes: to a free one that was called in time, else to one whose
-// own revision another operation can explain, else to a free one that was
-// called too late, which the real-time check then reports.
+// explain assigns the state's next revision to an operation, and returns that revision's changes. It prefers an
+// unassigned operation that was called in time, and then an assigned operation whose revision another operation can
+// explain. The last choice is an unassigned operation that was called too late, which the real-time check then reports.
 func (p *pending) explain(w *witness, seen []Change) (changes []Change, operation int, ok bool) {
 	revision := w.state.Revision + 1
 	late, lateChanges := noOperation, []Change(nil)
@@ -161,7 +159,7 @@ func (p *pending) replace(w *witness, operation int, tried map[int64]bool) bool 
 	return false
 }
 
-// sameChanges compares what two operations would have done.
+// sameChanges reports whether two operations would have had the same effect.
 func sameChanges(a, b []Change) bool {
 	return slices.EqualFunc(a, b, func(x, y Change) bool { return x.Deleted == y.Deleted && x.KV == y.KV })
 }

@@ -104,7 +104,7 @@ type keyedHistory struct {
 	keys  []string // sorted
 	steps map[string][]*step
 	byKey map[string][]move[cell]
-	// lean is byKey without what may never have happened and need not have.
+	// lean is byKey without the optional moves that no observation requires.
 	lean map[string][]move[cell]
 }
 

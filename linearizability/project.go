@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// projector splits operations into steps of single keys. Every step says less
-// than, or just what, the operation says about its key, so a projection of a
-// linearizable history is linearizable.
+// projector splits operations into steps of single keys. A step constrains its key no more than the operation does, so
+// a projection of a linearizable history is linearizable.
 type projector struct {
 	h        *History
 	universe []string // every key that is named anywhere, sorted
@@ -214,8 +213,8 @@ func (p *projector) knownDelete(i int, r *Request, response *Response) {
 	}
 }
 
-// knownTxn makes one step of all that a transaction says about a key: nothing
-// may come between its comparison and its write.
+// knownTxn combines a transaction's comparisons and operations on a key into one step, because no other operation may
+// come between a comparison and its write.
 func (p *projector) knownTxn(i int, r *Request, response *Response) {
 	part := &projector{h: p.h, universe: p.universe, steps: map[string][]*step{}}
 	for _, g := range guardsOf(r, response.Succeeded) {
@@ -236,8 +235,8 @@ func (p *projector) knownTxn(i int, r *Request, response *Response) {
 	}
 }
 
-// merge runs the steps of one key one after the other as one. What is read
-// after a write of the same transaction is the witness's to check.
+// merge combines the consecutive steps of one key into one step. The witness checks the reads that follow a write of
+// the same transaction.
 func merge(steps []*step) *step {
 	whole := *steps[0]
 	for _, s := range steps[1:] {

@@ -58,8 +58,7 @@ func sightings(h *History) []sighting {
 	return seen
 }
 
-// known answers what the largest revision is that was seen before a time, if
-// asked in the order of time.
+// known tracks the highest revision that was seen before a time. It must be queried in the order of time.
 type known struct {
 	rest []sighting
 	top  sighting

@@ -8,8 +8,8 @@ import (
 // Recorder collects a history while clients run. Its methods may be called
 // from any goroutine.
 //
-// The times must not be wider than the truth on the inside: Begin is called
-// before the request is handed to the client library, End after it answered.
+// The recorded interval must contain the whole operation: call Begin before the request is handed to the client
+// library, and End after the library has returned.
 type Recorder struct {
 	now func() int64
 	mu  sync.Mutex
@@ -22,7 +22,7 @@ func NewRecorder(now func() int64, base []KeyValue, baseRevision int64) *Recorde
 	return &Recorder{now: now, h: History{Base: slices.Clone(base), BaseRevision: baseRevision}}
 }
 
-// Call is an operation under way.
+// Call is an operation in progress.
 type Call struct {
 	r     *Recorder
 	index int

@@ -20,8 +20,8 @@ const (
 	explainedMax = 12
 )
 
-// Explain writes, for people, what is wrong and which operations are about it.
-// It writes nothing for a report that holds.
+// Explain writes a readable account of each failed verdict, with the operations that it concerns. It writes nothing for
+// a report that holds.
 func Explain(w io.Writer, h *History, report *Report) error {
 	var b strings.Builder
 	for _, v := range report.Verdicts {

@@ -2,7 +2,7 @@ package linearizability
 
 import "sort"
 
-// noOperation made a revision: a lease expired.
+// noOperation stands for the cause of a revision that a lease's expiry has created.
 const noOperation = -1
 
 // Replay is the sequence of changes by revision, as the witness has reconstructed it. Watches are checked against it.

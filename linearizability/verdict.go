@@ -9,7 +9,7 @@ import (
 type Result uint8
 
 const (
-	// Holds: the history is what a correct store could have produced.
+	// Holds: a correct store could have produced the history.
 	Holds Result = iota
 	// Violated: no correct store could have produced it.
 	Violated
@@ -91,8 +91,8 @@ func (r *Report) worst() *Verdict {
 	return r.First()
 }
 
-// First returns the first verdict that failed, or nil. It is the one to look
-// at: once the order of the writes is wrong, later checks only repeat it.
+// First returns the first verdict that failed, or nil. Read that verdict first: once the order of the writes is wrong,
+// later checks only repeat the failure.
 func (r *Report) First() *Verdict {
 	for i := range r.Verdicts {
 		if r.Verdicts[i].Failed() {

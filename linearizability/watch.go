@@ -17,8 +17,8 @@ type Watch struct {
 	NoPuts     bool  `json:"no_puts,omitempty"`
 	NoDeletes  bool  `json:"no_deletes,omitempty"`
 	CreateCall int64 `json:"create_call,omitempty"` // time of the request
-	// Created is the header revision of the answer to it: a watcher from now on
-	// sees what comes after. 0: it was never created.
+	// Created is the header revision of the response to the watcher's creation. A watcher with Start 0 sees the later
+	// revisions. Created is 0 if the watcher was never created.
 	Created   int64           `json:"created,omitempty"`
 	Responses []WatchResponse `json:"responses,omitempty"`
 	// MustReach, if not 0, is a revision up to which all events must have come
@@ -167,8 +167,7 @@ func (c *watchChecker) response(r *WatchResponse) string {
 	return ""
 }
 
-// event compares one event with the change that is due, and names what is
-// wrong if they differ.
+// event compares one event with the change that is due, and describes any difference.
 func (c *watchChecker) event(e *Change) string {
 	due := c.next()
 	if due != nil && due.KV == e.KV && due.Deleted == e.Deleted {
@@ -197,7 +196,7 @@ func (c *watchChecker) event(e *Change) string {
 	return fmt.Sprintf("W5 reliable: %v arrived, but the earlier %v did not", e, due)
 }
 
-// lookUp finds the event among what happened.
+// lookUp finds the event among the replay's changes.
 func (c *watchChecker) lookUp(e *Change) *Change {
 	changes := c.replay.At(e.KV.Mod)
 	for i := range changes {

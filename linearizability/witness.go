@@ -7,12 +7,10 @@ import (
 
 const witnessCheck = "witness"
 
-// witness orders a history by the revisions that the store itself named, and
-// replays it: revision R is what the one operation acknowledged at R did, or
-// else an ambiguous one, or the end of a lease. There is no search, so it is
-// O(n log n). What it trusts are the revisions; what it proves is that this
-// order explains every reply. Whether the order also fits real time is
-// realtime.go's part.
+// witness orders a history by the revisions that the store itself has reported, and replays the history. Revision R is
+// the effect of the one operation that was acknowledged at R, or else of an ambiguous operation or a lease's expiry.
+// There is no search, so the check takes O(n log n). The witness trusts the revisions, and proves that their order
+// explains every response. realtime.go checks that the order also fits real time.
 type witness struct {
 	h        *History
 	options  *Options
@@ -24,7 +22,7 @@ type witness struct {
 	replay   *Replay
 }
 
-// readAt is an operation whose reply is the state's at a revision.
+// readAt is an operation whose response must match the state at a revision.
 type readAt struct {
 	revision  int64
 	operation int
@@ -155,7 +153,7 @@ func (w *witness) advance() Verdict {
 	return holds(witnessCheck)
 }
 
-// resolve finds out what made a revision that no reply names.
+// resolve finds the cause of a revision that no response names.
 func (w *witness) resolve(revision int64) Verdict {
 	seen := w.evidence.at(revision)
 	if len(seen) == 0 {
@@ -240,12 +238,12 @@ func (w *witness) commit(changes []Change, operation int) {
 	w.replay.add(changes, operation)
 }
 
-// sameReply compares all that a client sees, header revision included.
+// sameReply compares all fields that a client sees, including the header revision.
 func sameReply(a, b *Response) bool {
 	return a.Revision == b.Revision && sameResult(a, b) || historicReply(a, b)
 }
 
-// historicReply: a read of an old revision has the present one in its header.
+// historicReply accepts a read of an old revision, whose header has the current revision.
 func historicReply(expected, got *Response) bool {
 	return len(got.Responses) == 0 && got.Revision > expected.Revision && sameResult(expected, got)
 }

@@ -17,7 +17,7 @@ var oldDiskVerbs = []verb{
 		"powers the machine off, reverts its disk to the `clone` copy, and starts it after the duration"},
 }
 
-// diskCopy is a disk at an earlier moment, and what the checks knew about it.
+// diskCopy is a disk at an earlier moment, with the checks' record of that disk.
 type diskCopy struct {
 	fs          *disk.Mem
 	shadow      shadow
@@ -79,7 +79,7 @@ type oldDisk struct {
 	witnesses []raft.NodeID
 }
 
-// findWitnesses compares the first process on a copy with what each peer has stored about the member.
+// findWitnesses compares the first process on a copy with each peer's high-water mark for the member.
 func (ck *nodeChecker) findWitnesses() {
 	n := ck.n
 	life := raftOf(n.rep).Epoch()

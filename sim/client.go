@@ -149,7 +149,7 @@ type client struct {
 	nested int // counts the nested keys of the transaction being generated
 	busy   *op
 	stop   bool
-	// role, if not nil, decides what this client does instead of the workload.
+	// role, chooses this client's requests instead of the workload, unless it is nil.
 	role clientRole
 	// measuring: the client belongs to a load or to the probes of a scenario.
 	measuring bool

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// guarantees state what a check protects (README.md, "Checks"). The first matching prefix of the check's name applies.
+// guarantees describes the guarantee that each check protects (README.md, "Checks"). The first matching prefix of the
+// check's name applies.
 var guarantees = []struct {
 	check string
 	rule

@@ -442,7 +442,7 @@ func (c *camera) persisting(events []replica.Event) {
 	}
 }
 
-// entryText says in a few words what an entry holds.
+// entryText describes an entry's content in a few words.
 func entryText(e *raft.Entry) string {
 	switch {
 	case e.Type == raft.EntryConfig:

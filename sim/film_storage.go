@@ -108,7 +108,7 @@ func (c *storageCamera) noted(n *Note) {
 	}
 }
 
-// look films what has changed. Without take, it only notes that the last looks are outdated.
+// look films the changes since the last look. Without take, it only notes that the last looks are outdated.
 func (c *storageCamera) look(take bool) {
 	for i, n := range c.w.nodes {
 		if i == len(c.members) {

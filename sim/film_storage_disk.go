@@ -230,7 +230,7 @@ func eachCommand(row *wal.BatchRow, data []byte, f func(index raft.Index, body [
 	}
 }
 
-// commandText says in a few words what a command does.
+// commandText describes a command in a few words.
 func commandText(encoded []byte) string {
 	body, _ := state.DecodeBody(encoded) // an undecodable body gets the generic text
 	if request, ok := requestOf(&op{body: body}); ok {

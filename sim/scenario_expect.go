@@ -28,7 +28,7 @@ type expectation struct {
 type condition interface {
 	begin(w *World, s *statement)
 	holds(w *World) bool
-	// found states in one clause what is true of the condition's subject, whether or not the condition holds.
+	// found states the current state of the condition's subject in one clause, whether or not the condition holds.
 	found(w *World) string
 }
 

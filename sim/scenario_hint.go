@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
-// The functions in this file tell the author of a scenario what a mistyped word should have been.
+// The functions in this file suggest corrections for mistyped words in a scenario.
 
 // drawnMember matches a member as the explorer and the messages write it.
 var drawnMember = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[nN]([1-9][0-9]*)$`) })

@@ -10,7 +10,8 @@ import (
 // Fault is a kind of thing that goes wrong.
 type Fault string
 
-// The kinds; nemesis.go, churn.go, rolling.go, certificates.go, link_disk_faults.go and slow_clients.go do what they name.
+// The kinds of faults. nemesis.go, churn.go, rolling.go, certificates.go, link_disk_faults.go and slow_clients.go
+// implement them.
 const (
 	Kill      Fault = "kill"      // SIGKILL: any member, the leader, a majority
 	KillAll   Fault = "killall"   // SIGKILL to all members at once

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// controlName is the file in a member's folder from which its test disk reads what to do.
+// controlName is the file in a member's folder from which its test disk reads its orders.
 const controlName = "disk.control"
 
 // testDiskArgs are the flags and the variable that make a member use a test disk, if any fault needs one.

@@ -74,7 +74,7 @@ func memberOf(device int) int {
 	return device - 1
 }
 
-// withAdvice adds to an error what its reader can do about it.
+// withAdvice adds a remedy to an error.
 func withAdvice(err error) error {
 	switch {
 	case errors.Is(err, os.ErrPermission):

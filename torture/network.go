@@ -62,7 +62,7 @@ type network interface {
 	// SetCut cuts directions, or restores them. Nothing arrives through a cut direction, and neither end gets an error.
 	// With sever it also breaks the connections and refuses new ones.
 	SetCut(cut, sever bool, ds ...direction)
-	// SetDelay delays all that is sent in these directions.
+	// SetDelay delays all traffic in these directions.
 	SetDelay(d time.Duration, ds ...direction)
 	// Heal removes all cuts and delays.
 	Heal()

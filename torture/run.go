@@ -18,7 +18,7 @@ import (
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
 
-// healTimeout bounds what follows a round's load: members start, catch up, watchers reach the end.
+// healTimeout bounds the phase after a round's load, in which members start and catch up, and watchers reach the end.
 const healTimeout = 2 * time.Minute
 
 // Run starts a cluster and runs rounds on it. An error means that the cluster could not be started, so there is no

@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/replbench"
 )
 
-// etcdCluster is etcd's raft and log in the loop that its documentation describes: the leader sends while its own disk
-// writes. What etcd's server adds is left out, as it is for Holdfast.
+// etcdCluster runs etcd's raft and WAL in the loop that etcd's documentation describes: the leader sends while its own
+// disk writes. The rest of the server is left out, as it is for Holdfast.
 type etcdCluster struct {
 	dir   string
 	nodes []*etcdNode

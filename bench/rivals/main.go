@@ -51,7 +51,7 @@ func run(args []string) error {
 	return measure[args[0]](ctx, plan, args[1], args[2], method)
 }
 
-// narrow leaves the one case that was asked for. Cases of logs have one worker, and those of replication one record.
+// narrow reduces the plan to the requested case. Cases of logs have one worker, and those of replication one record.
 func narrow(plan *harness.Plan, which string) error {
 	if which == rivals.Quick || which == rivals.Full {
 		return nil

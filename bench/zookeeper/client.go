@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/grpcclient"
 )
 
-// client is a ZooKeeper session for load. Like grpcclient.Conn it has two goroutines, however many requests are
-// outstanding, and sends all that gathered with one system call. Answers come in the order of the requests.
+// client is a ZooKeeper session for load. Like grpcclient.Conn, it has two goroutines for any number of outstanding
+// requests, and sends all queued requests with one system call. Responses arrive in the order of the requests.
 type client struct {
 	net  net.Conn
 	in   *bufio.Reader

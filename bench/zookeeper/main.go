@@ -48,7 +48,7 @@ const (
 
 var keys = load.Keys{Count: 10_000, ValueBytes: 256}
 
-// server is one of the three, with what sends each kind of request to its leader.
+// server is one of the three compared systems, with a Sender to its leader for each kind of request.
 type server struct {
 	name    string
 	senders map[string]load.Sender
@@ -168,7 +168,7 @@ func startMembers(ctx context.Context, name, binary, dir string) (*server, error
 	return s, nil
 }
 
-// warmUp lets Java compile what it has to, and gives the others the same load.
+// warmUp runs a load so that Java compiles its hot code, and gives the other systems the same load.
 func (s *server) warmUp(ctx context.Context) error {
 	for _, sender := range s.senders {
 		r := load.Run{Sender: sender, Clients: 100, For: 3 * time.Second, Patience: time.Minute}
@@ -179,7 +179,7 @@ func (s *server) warmUp(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// fill creates what the other requests need.
+// fill creates the keys that the other requests need.
 func fill(ctx context.Context, create load.Sender) error {
 	r := load.Run{Sender: create, Clients: 100, Requests: int64(keys.Count), For: time.Hour, Patience: time.Minute}
 	o, err := r.Do(ctx)

@@ -9,7 +9,7 @@ import (
 	cdx "github.com/CycloneDX/cyclonedx-go"
 )
 
-// componentsOf lists the modules that are in the binary, by what the linker wrote into it, in CycloneDX.
+// componentsOf lists the binary's modules in CycloneDX, from the build information that the linker has recorded.
 func componentsOf(r *release) ([]byte, error) {
 	main := component(cdx.ComponentTypeApplication, r.info.Main.Path, "v"+r.version)
 	components := []cdx.Component{component(cdx.ComponentTypeLibrary, "stdlib", strings.TrimPrefix(r.info.GoVersion, "go"))}

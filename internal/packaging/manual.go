@@ -17,7 +17,7 @@ var sections = []string{"SYNOPSIS", "DESCRIPTION", "COMMANDS", "OPTIONS", "EXIT 
 var (
 	// helpHint refers to the help of subcommands, which have pages of their own, or to the exit codes, which have a section.
 	helpHint = regexp.MustCompile(`(?m)^Use ".* (--help|help exit-codes)" for .*$`)
-	// flagLine is a flag, and what stands behind it.
+	// flagLine matches a flag and its description.
 	flagLine = regexp.MustCompile(`^ {2,6}(-\S.*?)(?:   +(\S.*))?$`)
 	// groupLine is a heading between flags.
 	groupLine = regexp.MustCompile(`^(\S.*):$`)

@@ -33,7 +33,7 @@ func textsOf(binary string) ([]file, error) {
 	return texts, nil
 }
 
-// ask runs the command with no variable that could change what it says.
+// ask runs the command without any variable that could change its output.
 func ask(binary string, args ...string) ([]byte, error) {
 	cmd := exec.Command(binary, args...)
 	cmd.Env = []string{"HOME=/", "PATH=/"}

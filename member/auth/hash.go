@@ -2,8 +2,7 @@ package auth
 
 import "github.com/holdfast-db/holdfast/member/internal/statehash"
 
-// Users and roles begin with different numbers, so that a user and a role of one
-// name have different hashes.
+// The hashes of users and of roles have different prefixes, so that a user and a role of one name differ.
 
 func (u *User) hash() uint64 {
 	h := statehash.Sum(1).AddString(u.Name).AddBytes(u.Hash).Add(u.Since)

@@ -8,12 +8,11 @@ import (
 // ErrInvalidToken: the caller's token is unknown, or no longer valid.
 var ErrInvalidToken = errors.New("auth: invalid auth token")
 
-// Session is a caller whose request goes on for long, such as a watch, and is
-// checked again whenever the table changes. It records what the caller's
-// authentication depends on. The zero value is a caller without a name.
+// Session is the caller of a long request, such as a watch, which is checked again whenever the table changes. It
+// records the revisions on which the caller's authentication depends. The zero value is an anonymous caller.
 type Session struct {
 	Name string
-	// Since is the user's, EnabledAt the table's, when the session began.
+	// Since and EnabledAt are the values of User.Since and View.EnabledAt when the session began.
 	Since, EnabledAt uint64
 	// Certified is true if a client certificate proves Name. Since and EnabledAt then don't matter.
 	Certified bool

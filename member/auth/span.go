@@ -46,7 +46,7 @@ func (s span) empty() bool { return !s.open && s.hi <= s.lo }
 // spans are sorted and disjoint, with gaps between them.
 type spans []span
 
-// merge makes spans from any list, which it overwrites. The result has memory of its own.
+// merge sorts and merges any list of spans, and overwrites that list. The result doesn't share its memory.
 func merge(list []span) spans {
 	slices.SortFunc(list, func(a, b span) int { return strings.Compare(a.lo, b.lo) })
 	out := list[:0]
@@ -92,7 +92,7 @@ func cover(lists []spans, q span) bool {
 	}
 }
 
-// furthest returns, of the spans that hold key, one that reaches furthest.
+// furthest returns the span with the highest end among the spans that contain key.
 func furthest(lists []spans, key string) (far span, ok bool) {
 	for _, l := range lists {
 		s, holds := l.at(key)

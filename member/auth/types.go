@@ -27,7 +27,7 @@ type Permission struct {
 // User is a row of the table. It is replaced, never modified.
 type User struct {
 	Name string
-	// Hash is bcrypt's hash of the password. With an empty one the user can't
+	// Hash is bcrypt's hash of the password. With an empty hash, the user can't
 	// log in.
 	Hash []byte
 	// NoPassword: the user can't log in, but may use a certificate.
@@ -51,7 +51,7 @@ type Role struct {
 }
 
 // Caller is the user that makes a request, and the revision of the table at
-// which it was authenticated. The zero value is a caller without a name.
+// which it was authenticated. The zero value is an anonymous caller.
 type Caller struct {
 	Name     string
 	Revision uint64

@@ -36,8 +36,8 @@ func (v *View) Revision() uint64 { return v.revision }
 // Enabled reports whether auth is on.
 func (v *View) Enabled() bool { return v.enabledAt != 0 }
 
-// EnabledAt is the revision at which auth was turned on; 0 while it is off. No
-// two periods have the same, since turning auth off is a change.
+// EnabledAt is the revision at which auth was turned on; 0 while it is off. No two periods have the same revision,
+// because turning auth off is a change.
 func (v *View) EnabledAt() uint64 { return v.enabledAt }
 
 // User returns a user, or nil. Shared: don't modify.

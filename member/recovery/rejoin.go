@@ -166,7 +166,7 @@ type blocked struct{ reason.Condition }
 
 func (b blocked) Error() string { return b.Text }
 
-// report publishes to health probes what this member is waiting for. err is the error of the last attempt to repair
+// report publishes the reason for this member's wait to health probes. err is the error of the last attempt to repair
 // or rejoin, or nil.
 func (r *rejoin) report(err error) {
 	b := blocked{reason.Condition{Code: reason.Rejoining,

@@ -124,8 +124,8 @@ func (r *Replica) Waiting() Waiting {
 
 // Queued counts the events in an actor's queue, grouped by the limit that bounds them.
 type Queued struct {
-	// These fields count the log actor's events: WAL writes, reads of older entries (Loads), and requests to save
-	// what this member has seen of its peers (Marks; see [raft.HighWaterMark]).
+	// These fields count the log actor's events: WAL writes, reads of older entries (Loads), and requests to save the
+	// peers' high-water marks (Marks; see [raft.HighWaterMark]).
 	Writes, Loads, Marks int
 	// The contents of the apply actor's events:
 	//   - EntryBytes: total payload size of the committed entries.

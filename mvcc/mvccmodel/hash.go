@@ -7,11 +7,11 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// What etcd's database would hold, for its hash and for the quota. A compaction
-// keeps of each key's changes up to it the last one, unless that is a deletion
-// below it, so what is there depends on the last compaction alone.
+// This file models the content of etcd's database, for its hash and for the quota. A compaction keeps each key's last
+// change up to the compacted revision, unless that change is a deletion below the revision. The content therefore
+// depends only on the last compaction.
 
-// Compaction is one of those that there were.
+// Compaction records one compaction.
 type Compaction struct {
 	Revision int64
 	Before   int64 // the compacted revision until then
@@ -101,10 +101,9 @@ func (s *Store) QuotaBytes() (n int64) {
 	return n
 }
 
-// record is a change in etcd's database: the revision with a mark for deletions,
-// and mvccpb.KeyValue in protobuf. It is encoded by hand, for the simulator
-// hashes much and links no protobuf; a test compares it with the real codec. Both
-// are appended to what is given.
+// record appends a change's key and value in etcd's database to the given buffers. The key is the revision, with a mark
+// for deletions, and the value is a mvccpb.KeyValue. The encoding is handwritten, because the simulator hashes often
+// and links no protobuf; a test compares it with the real codec.
 func (c *Change) record(key, value []byte) ([]byte, []byte) {
 	key = binary.BigEndian.AppendUint64(key, uint64(c.ModRevision))
 	key = binary.BigEndian.AppendUint64(append(key, '_'), uint64(c.Sub))

@@ -36,7 +36,7 @@ type Change struct {
 	mvcc.KeyValue
 	// Sub numbers the changes of one revision.
 	Sub int64
-	// ValueKept: the put named no value and kept the one that was there.
+	// ValueKept is true if the put had no value, and kept the key's previous value.
 	ValueKept bool
 }
 
@@ -91,8 +91,8 @@ func (s *Store) Find(key, end []byte, rev int64) (found []mvcc.KeyValue) {
 	return found
 }
 
-// writer makes the changes of one revision. The revision begins with the first
-// of them: a transaction that changes nothing makes none.
+// writer makes the changes of one revision. The first change creates the revision, so a transaction without changes
+// creates none.
 type writer struct {
 	*Store
 	sub int64

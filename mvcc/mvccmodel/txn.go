@@ -46,8 +46,8 @@ func (s *Store) choose(q *mvcc.TxnRequest) *branch {
 	return b
 }
 
-// holds evaluates a condition on every key in its range. Where there is none it
-// is asked of a key whose numbers are all 0; a value is never equal to nothing.
+// holds evaluates a condition on every key in its range. In an empty range, it evaluates a key whose numbers are all 0,
+// and a comparison of values fails.
 func (s *Store) holds(c *mvcc.Compare) bool {
 	kvs := s.Find(c.Key, c.End, s.Revision)
 	if len(kvs) == 0 {

@@ -8,18 +8,16 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// View is the store as it stood at a revision, compacted at another one. It stays
-// good while the store goes on.
+// View is the store at one revision, with one compacted revision. It stays valid while the store changes.
 type View struct {
 	s                   *Store
 	Revision, Compacted int64
 }
 
-// View is the store as it stands now.
+// View returns a view of the current revision.
 func (s *Store) View() View { return s.ViewAt(s.Revision, s.Compacted) }
 
-// ViewAt is the store as a replica has it that has come to a revision and was
-// compacted at another.
+// ViewAt returns the view of a replica with the given revision and compacted revision.
 func (s *Store) ViewAt(rev, compacted int64) View { return View{s, rev, compacted} }
 
 // Range answers a range request.

@@ -11,8 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// targetVersion matches what etcd accepts as a version: 3.6, 3.6.0 or
-// 3.6.0-rc.1+build.
+// targetVersion matches the versions that etcd accepts: 3.6, 3.6.0 or 3.6.0-rc.1+build.
 var targetVersion = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^[0-9]+\.[0-9]+(\.[0-9]+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?)?$`)
 })

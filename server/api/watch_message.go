@@ -59,7 +59,7 @@ func (m *WatchMessage) Append(dst []byte) []byte {
 	return dst
 }
 
-// Size returns an upper limit of what Append appends, for choosing a buffer.
+// Size returns an upper bound of the bytes that Append appends, for choosing a buffer.
 func (m *WatchMessage) Size() int {
 	if m.size == 0 {
 		const frame = 64 + 5*10 // header and the fields 2 to 7

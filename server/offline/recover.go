@@ -138,8 +138,7 @@ func (d DataDirs) replace(fs disk.FS, p datadir.Place, move func(disk.FS, ...str
 	return move(fs, p.List()...)
 }
 
-// locked runs f while no member can open the directories, after completing what an earlier
-// call was interrupted in.
+// locked runs f while no member can open the directories, after it has completed any interrupted earlier call.
 func (d DataDirs) locked(f func(disk.FS, datadir.Place) error) error {
 	fs := disk.OS{}
 	p, err := d.at(fs).Find()

@@ -11,14 +11,13 @@ import (
 type Class int
 
 const (
-	// Honoured: the flag means what it means in etcd.
+	// Honoured: the flag has the same meaning as in etcd.
 	Honoured Class = iota
-	// Adapted: it does the nearest thing that Holdfast has; Why says what.
+	// Adapted: the flag has Holdfast's nearest equivalent effect, which Why describes.
 	Adapted
 	// Inert: it is accepted without effect; Why says why nothing is missed.
 	Inert
-	// Refused: any value but the default is an error; Why says what to do
-	// instead.
+	// Refused: any value but the default is an error; Why gives the alternative.
 	Refused
 )
 

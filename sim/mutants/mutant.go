@@ -63,8 +63,7 @@ func (m *mutant) simulated() bool { return m.tests == "" && m.harmless == "" && 
 // number is the id without its letter.
 func (m *mutant) number() string { return strings.TrimRight(m.id, "abcdefghijklmnopqrstuvwxyz") }
 
-// print identifies what the mutant changes, so that an old result isn't taken
-// for one of another change.
+// print returns a fingerprint of the mutant's edits, so that an old result isn't taken for the result of other edits.
 func (m *mutant) print() string {
 	h := fnv.New32a()
 	for _, e := range m.edits {

@@ -1,7 +1,6 @@
 package main
 
-// lateMutants are about answers and decisions that come when their time, or the one
-// whom they were meant for, is another.
+// lateMutants accept responses and decisions that arrive too late, or at another recipient than intended.
 var lateMutants = []mutant{
 	{id: "78a", name: "a leader counts acknowledgements from an earlier term", edits: []edit{
 		{"raft/dispatch.go", "	if m.Term < n.term {\n", "	if m.Term < n.term && m.Type != AppendEntriesReply {\n"},

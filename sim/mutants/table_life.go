@@ -20,7 +20,7 @@ var lifeMutants = []mutant{
 	}, faults: "old-disk,kill,transfer"},
 }
 
-// checkpointMutants are about what is written down of a lease's remaining time.
+// checkpointMutants break the checkpoints of a lease's remaining time.
 var checkpointMutants = []mutant{
 	{id: "75a", name: "a keep-alive completes without resetting the lease's checkpoint", edits: []edit{
 		{"member/internal/expiry/renewals.go", "lease.Remaining > 0 || l.deadlines.checkpointed(lease.ID)", "false"},

@@ -1,6 +1,6 @@
 package main
 
-// operatorMutants are about what operators ask for through the API for members.
+// operatorMutants break the membership changes that operators request through the API.
 var operatorMutants = []mutant{
 	{id: "82a", name: "a member that was added as a voter stays a learner", edits: []edit{
 		{"member/replica/reconfigure.go", "		if !ok || !m.Joining || m.Incarnation == 0", "		if !ok || m.Joining || m.Incarnation == 0"},

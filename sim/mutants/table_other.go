@@ -1,7 +1,7 @@
 package main
 
-// otherMutants are those of what lies around the store, and the places of those
-// that have to wait.
+// otherMutants has the mutants of the code around the store, and placeholders for the mutants of unimplemented
+// features.
 var otherMutants = []mutant{
 	{id: "25", name: "lease reads continue during a leadership transfer, or after a clock step", waits: "lease reads"},
 	{id: "44", name: "a damaged entry is treated like one that was never written", edits: []edit{

@@ -46,8 +46,8 @@ func (m *machine) unmount() {
 	}
 }
 
-// remount discards what was written to the mount point. If the member took part in its lineage from
-// there, the real volume is an older disk by now.
+// remount discards the writes to the mount point. If the member took part in its lineage from there, the real volume is
+// an older disk by now.
 func (m *machine) remount() {
 	if m.unmounted == nil {
 		return

@@ -39,7 +39,7 @@ func alphabet(members int) (steps []step) {
 	return steps
 }
 
-// outline is a sequence with what follows from its text alone.
+// outline is a sequence with the facts that follow from its text alone.
 type outline struct {
 	Sequence
 	used      targets // have flags

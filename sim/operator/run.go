@@ -20,9 +20,9 @@ const (
 	quietFaulty  = 7 * time.Second
 	// settleMax ends the wait for a cluster that never becomes quiet.
 	settleMax = 20 * time.Second
-	// patience is how long a cluster may take for what it must do by itself.
+	// patience is the longest time that a cluster may take for an automatic recovery.
 	patience = 90 * time.Second
-	// storeDelay lets members store what they know of each other, which they do once a second.
+	// storeDelay lets members store their peers' high-water marks, which they do once a second.
 	storeDelay = time.Second + 2*tick
 )
 
@@ -149,7 +149,7 @@ func (w *world) play(st step) {
 	}
 }
 
-// settle waits until the cluster is quiet and has done what it must, and probes every member.
+// settle waits until the cluster is quiet and has completed its automatic recoveries, and probes every member.
 func (w *world) settle() {
 	w.eventually(w.overdue)
 	w.runFor(storeDelay)

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// volume is a disk, with what the oracle knows about it.
+// volume is a disk, with the oracle's record of that disk.
 type volume struct {
 	fs *disk.Mem
 	// content describes the data directory. It follows the events of a running process.

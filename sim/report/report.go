@@ -97,7 +97,7 @@ var lasting = map[string]string{
 	"partition": "reconnect", "isolate": "reconnect", "cut": "reconnect", "slow": "reconnect", "hide": "heal",
 }
 
-// actionOf draws an action for as long as it lasts; what comes later may end it.
+// actionOf draws an action for its whole duration; a later action may end it.
 func actionOf(a *sim.Action, later []sim.Action) Action {
 	d := Action{At: a.At, For: a.For, Verb: a.Verb, Text: a.Text()}
 	if a.Verb == "pause" || a.Verb == "stall" {
@@ -116,7 +116,7 @@ func actionOf(a *sim.Action, later []sim.Action) Action {
 	return d
 }
 
-// facts picks the counters that tell what kind of run it was.
+// facts picks the counters that characterize the run.
 func facts(r *sim.Result) (list []Fact) {
 	list = append(list, Fact{"simulated", fmt.Sprintf("%.1f s", float64(r.Virtual)/1e6)}, Fact{"events", fmt.Sprint(r.Events)},
 		Fact{"trace hash", fmt.Sprintf("%016x", r.Hash)})

@@ -155,7 +155,7 @@ func (f *simFlags) addWorld(fs *pflag.FlagSet) {
 	fs.BoolVar(&f.porcupine, "porcupine", true, "also check linearizability with Porcupine, per key and in time windows; the witness-order check always runs")
 }
 
-// addOutput adds the flags that say what is printed and written about a run.
+// addOutput adds the flags that select a run's output and files.
 func (f *simFlags) addOutput(fs *pflag.FlagSet) {
 	fs.StringVar(&f.trace, "trace", "", "write every event of the run to this file (.json or .ndjson: one JSON object per line)")
 	fs.StringVar(&f.report, "report", ".", "directory for the HTML report of a failing run; if set, a single passing run also gets a report. With --protocol: for the shrunk scenario")

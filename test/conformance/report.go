@@ -59,7 +59,7 @@ func readKnown(text string) (out []*difference, err error) {
 	return out, nil
 }
 
-// result is the outcomes, sorted by what they mean.
+// result holds the outcomes, grouped by their meaning.
 type result struct {
 	cases                  []outcome
 	passed, skipped        int

@@ -23,8 +23,8 @@ func (g *AdminGenerator) freshURL() string {
 	return fmt.Sprintf("http://127.1.%d.%d:%d", g.urlsMade/256, g.urlsMade%256, g.port)
 }
 
-// NewAdminGenerator returns a generator whose steps depend on the seed, and on what etcd answers. The servers
-// try to reach added members at the port, which must have no listener.
+// NewAdminGenerator returns a generator whose steps depend on the seed, and on etcd's responses. The servers try to
+// reach added members at the port, which must have no listener.
 func NewAdminGenerator(seed uint64, port int) *AdminGenerator {
 	return &AdminGenerator{Generator: NewGenerator(seed), port: port}
 }

@@ -65,7 +65,7 @@ type AuthGenerator struct {
 	on bool // auth is enabled
 }
 
-// NewAuthGenerator returns a generator whose steps depend on the seed, and on what etcd answers.
+// NewAuthGenerator returns a generator whose steps depend on the seed, and on etcd's responses.
 func NewAuthGenerator(seed uint64) *AuthGenerator {
 	return &AuthGenerator{Generator: NewGenerator(seed)}
 }
@@ -171,7 +171,7 @@ func (g *AuthGenerator) change() Step {
 	}
 }
 
-// breakRoot draws requests that would take away what auth needs: the user root, its role, or the role itself.
+// breakRoot draws requests that would remove a requirement of auth: the user root, its role, or the role itself.
 func (g *AuthGenerator) breakRoot() Step {
 	return pick[Step](g.Generator, Call{"UserDelete", &pb.AuthUserDeleteRequest{Name: "root"}},
 		Call{"UserRevokeRole", &pb.AuthUserRevokeRoleRequest{Name: "root", Role: "root"}},
@@ -263,7 +263,7 @@ func ordered(r *pb.TxnRequest) *pb.TxnRequest {
 	return r
 }
 
-// Done tells the generator what etcd answered.
+// Done passes etcd's response to the generator.
 func (g *AuthGenerator) Done(s Step, o outcome) {
 	g.Generator.Done(s, o)
 	if o.err != nil {

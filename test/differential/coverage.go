@@ -19,9 +19,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// Coverage counts requests and errors, so that a long run can tell what it left out. It has an entry for all that can
-// be requested from the start, read from the services' descriptors: every RPC, every JSON path, every field of every
-// request, every value of every enumeration.
+// Coverage counts requests and errors, so that a long run can report its gaps. From the start, it has an entry for
+// every RPC, JSON path, request field and enumeration value in the services' descriptors.
 type Coverage struct {
 	Requests int
 	RPCs     map[string]int // "KV.Range", "POST /v3/kv/range"

@@ -76,7 +76,7 @@ func (g *Generator) draw() Step {
 	}
 }
 
-// Done tells the generator what etcd answered.
+// Done passes etcd's response to the generator.
 func (g *Generator) Done(s Step, o outcome) {
 	if r, ok := o.message.(interface{ GetHeader() *pb.ResponseHeader }); ok {
 		g.revision = max(g.revision, r.GetHeader().GetRevision())

@@ -21,7 +21,7 @@ type QueueGenerator struct {
 	leaderRevisions map[string]int64 // by the leader's key: the revision in its leader key
 }
 
-// NewQueueGenerator returns a generator whose steps depend on the seed, and on what etcd answers.
+// NewQueueGenerator returns a generator whose steps depend on the seed, and on etcd's responses.
 func NewQueueGenerator(seed uint64) *QueueGenerator {
 	return &QueueGenerator{Generator: NewGenerator(seed), queues: map[string][]int64{}, leaderRevisions: map[string]int64{}}
 }
@@ -115,7 +115,7 @@ func (g *QueueGenerator) leaderKey() *v3electionpb.LeaderKey {
 	return l
 }
 
-// Done tells the generator what etcd answered.
+// Done passes etcd's response to the generator.
 func (g *QueueGenerator) Done(s Step, o outcome) {
 	g.Generator.Done(s, o)
 	if o.err != nil {

@@ -48,7 +48,7 @@ var logFaults = []fault{
 
 func zeroSector(s site) error { return zero(s.file, s.value/sectorBytes*sectorBytes, sectorBytes) }
 
-// formatFaults hit what Holdfast's log has besides (docs/reference/log-format.md).
+// formatFaults damage the structures that only Holdfast's WAL has (docs/reference/log-format.md).
 var formatFaults = []fault{
 	{"the segment's header zeroed", func(s site) error { return zero(s.file, 0, blockBytes) }},
 	{"a bit flipped in an identity table", func(s site) error { return flip(s.file, s.start+headerBytes, 0) }},
@@ -59,7 +59,7 @@ var formatFaults = []fault{
 // headerBytes is the size of a batch's header, and of its trailer.
 const headerBytes = 128
 
-// diskFaults hit all that a member has.
+// diskFaults affect a member's whole data directory.
 var diskFaults = []fault{
 	{"the data directory emptied", func(s site) error { return s.member.Wipe() }},
 }

@@ -24,8 +24,8 @@ const (
 	remembered = 1500 * time.Millisecond
 )
 
-// mixRound carries out what a seed has drawn, and judges by rules what becomes of the cluster (mix_judge.go).
-// Index i of the draw is machine i+1.
+// mixRound performs a seed's random choices, and checks the cluster's outcome by rules (mix_judge.go). Index i of the
+// draw is machine i+1.
 type mixRound struct {
 	*draw
 	*cluster
@@ -164,7 +164,7 @@ func (r *mixRound) exchange(i int) {
 	}
 }
 
-// startMembers starts what was drawn, in that order.
+// startMembers starts the members in the order of the draw.
 func (r *mixRound) startMembers() {
 	r.startBeside(false)
 	for turn, i := range r.starts {

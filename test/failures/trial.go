@@ -149,7 +149,7 @@ func (t *trial) elapsed() time.Duration {
 	return 0
 }
 
-// observe makes all calls under the condition, ends the condition, and finds what the calls left behind.
+// observe makes all calls under the condition, ends the condition, and finds the calls' lasting effects.
 func (t *trial) observe(c condition) []result {
 	before := t.survey()
 	t.MoveLeader(leader) // a busy machine may have caused an election

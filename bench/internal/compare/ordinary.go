@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// The rows in this file measure what an application gets: etcd's Go client (clientv3), which etcd's benchmark tool uses,
-// with all members as its endpoints.
+// The rows in this file measure an application's view: they use etcd's Go client (clientv3), as etcd's benchmark tool
+// does, with all members as endpoints.
 
 const (
 	ordinary    topic = "The ordinary case: etcd's Go client, spread over three members"

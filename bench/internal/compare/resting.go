@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
-// The row in this file measures what a cluster costs while no client sends requests.
+// The row in this file measures the cost of a cluster while no client sends requests.
 
 const restTime = 15 * time.Second
 

@@ -22,7 +22,8 @@ type Options struct {
 	Token   string      // proves to etcd who calls; "" for none
 }
 
-// Receiver hears what becomes of a call, on the connection's reading goroutine. It must not wait, and may start calls.
+// Receiver receives the messages and the end of a call, on the connection's reading goroutine. It must not block, and
+// may start calls.
 type Receiver interface {
 	// Message is called for each message of the server. The bytes are valid until it returns.
 	Message([]byte)
@@ -86,7 +87,7 @@ func (b *buffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Dial connects. An address at which something else than HTTP/2 is spoken is noticed by the first calls.
+// Dial opens a connection. If the server doesn't speak HTTP/2, only the first calls fail.
 func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if o.Network == "" {
 		o.Network = "tcp"
@@ -143,7 +144,7 @@ func handshake(ctx context.Context, raw net.Conn, o Options) (net.Conn, error) {
 	return secured, nil
 }
 
-// Flush sends what was started since the last time. It doesn't wait.
+// Flush sends the calls that were started since the last Flush. It doesn't wait.
 func (c *Conn) Flush() {
 	select {
 	case c.wake <- struct{}{}:
@@ -151,7 +152,7 @@ func (c *Conn) Flush() {
 	}
 }
 
-// write sends what was flushed, and what the reading goroutine leaves to it.
+// write sends the flushed frames, and the frames that the reading goroutine couldn't send.
 func (c *Conn) write() {
 	for {
 		select {
@@ -172,8 +173,8 @@ func (c *Conn) write() {
 	}
 }
 
-// sendNow is for the reading goroutine: it sends what has gathered, but never waits for a server that doesn't read. What
-// the socket doesn't take at once is left to the writing goroutine, and so is all while that one writes.
+// sendNow sends the queued frames from the reading goroutine, and never waits for a server that doesn't read. The
+// writing goroutine sends the bytes that the socket doesn't accept at once, and all frames while it is already writing.
 func (c *Conn) sendNow() {
 	if !c.sending.TryLock() {
 		c.Flush()

@@ -40,8 +40,8 @@ func (h *requestHeaders) init(o Options) {
 	h.blocks = map[string][]byte{}
 }
 
-// block returns the headers of a call, compressed. They are valid until the next call of it, and must be sent in the
-// order in which they were made.
+// block returns the compressed headers of a call. They are valid until the next call of block, and must be sent in the
+// order of their creation.
 func (h *requestHeaders) block(method string) []byte {
 	if known, ok := h.blocks[method]; ok {
 		return known

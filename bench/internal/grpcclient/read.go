@@ -11,7 +11,7 @@ import (
 
 var errNoStatus = errors.New("the server closed the call without a status")
 
-// read gives each frame to whom it concerns until the connection ends.
+// read dispatches each incoming frame until the connection ends.
 func (c *Conn) read() {
 	for {
 		if c.in.Buffered() == 0 {
@@ -74,7 +74,7 @@ func (c *Conn) stream(id uint32) *Stream {
 	return c.streams[id]
 }
 
-// data hands on messages, and allows the server more of them.
+// data delivers the messages of a DATA frame, and replenishes the flow-control windows.
 func (c *Conn) data(f *http2.DataFrame) error {
 	size := int64(f.Length) // with its padding
 	if c.received += size; c.received > receiveWindow/2 {
@@ -176,7 +176,7 @@ func (c *Conn) moreWindow(f *http2.WindowUpdateFrame) error {
 	return c.resume()
 }
 
-// end tells a call's receiver, and gives its place to one that waits.
+// end reports a call's end to its receiver, and starts a waiting call in its place.
 func (c *Conn) end(id uint32, outcome error) {
 	c.mu.Lock()
 	s := c.streams[id]

@@ -110,7 +110,7 @@ func (s *Stream) Send(message []byte) error {
 	return c.push(s)
 }
 
-// Cancel ends an open call. Its receiver hears of it.
+// Cancel ends an open call, and reports the cancellation to its receiver.
 func (s *Stream) Cancel() { s.conn.cancel(s, errCancelled) }
 
 var errCancelled = errors.New("the client cancelled the call")
@@ -121,7 +121,7 @@ func (s *Stream) appendMessage(message []byte) {
 	s.pending = append(s.pending, message...)
 }
 
-// push sends what is pending, as far as the windows allow, and remembers a stream that has something left.
+// push sends a stream's pending bytes, as far as the windows allow, and marks the stream as blocked if bytes remain.
 func (c *Conn) push(s *Stream) error {
 	for s.sent < len(s.pending) {
 		n := min(int64(len(s.pending)-s.sent), int64(c.frameMax), s.window, c.window)
@@ -144,7 +144,7 @@ func (c *Conn) push(s *Stream) error {
 	return nil
 }
 
-// resume sends what waited for a window.
+// resume continues the streams that have waited for a window.
 func (c *Conn) resume() error {
 	blocked := c.blocked
 	c.blocked = nil

@@ -24,7 +24,7 @@ type Machine struct {
 	WriteCache   string `json:"write_cache"` // the kernel's word: "write back" is volatile, "write through" is none
 }
 
-// Describe names the machine, the build and what a directory lies on.
+// Describe describes the machine, the build, and the disk that holds dir.
 func Describe(dir, build string) Machine {
 	if whole, err := filepath.Abs(dir); err == nil {
 		dir = whole
@@ -40,7 +40,8 @@ func Describe(dir, build string) Machine {
 	return m
 }
 
-// DescribeClient names the machine that sends requests to servers elsewhere. What those have, it can't tell.
+// DescribeClient describes a machine that only sends requests. The servers' disks are unknown, so those fields stay
+// empty.
 func DescribeClient(build string) Machine {
 	m := Describe("", build)
 	m.Dir, m.FileSystem, m.Device, m.MountOptions, m.WriteCache = "", "", "", "", ""

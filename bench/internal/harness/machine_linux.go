@@ -69,7 +69,7 @@ func parseMount(line string) (mount, error) {
 	return mount{left[2], unescape(left[4]), right[0], unescape(right[1]), strings.Join(options, ",")}, nil
 }
 
-// unescape replaces what mountinfo writes for a space, tab, newline or backslash: a backslash and three octal digits.
+// unescape decodes mountinfo's escapes for a space, tab, newline or backslash: a backslash and three octal digits.
 func unescape(text string) string {
 	var b strings.Builder
 	for i := 0; i < len(text); i++ {

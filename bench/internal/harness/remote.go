@@ -10,8 +10,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// A plan may run in a program of its own, one that has what this binary is to do without (Remote writes, Follow reads).
-// Both are of one build: there are no versions.
+// remoteMessage is a message from Remote to Follow. A plan runs in a separate program if it needs libraries that this
+// binary must not link. Both programs come from one build, so the messages have no version.
 type remoteMessage struct {
 	Progress Progress // the message is one if it has a Case
 	Results  []remoteResult

@@ -13,8 +13,8 @@ import (
 type Result struct {
 	Case    *Case
 	Latency *hdrhistogram.Histogram // of a step, in nanoseconds, over all rounds and workers
-	// Undisturbed is Latency without the time in which the worker was ready to run and got no processor. Linux only;
-	// elsewhere they are the same. What the kernel's own threads waited isn't known, and remains in it.
+	// Undisturbed is Latency without the time in which the worker was runnable but had no processor. On systems other than
+	// Linux, it equals Latency. The waits of the kernel's own threads are unknown, and remain included.
 	Undisturbed *hdrhistogram.Histogram
 	Rounds      []Round
 	// Sent and Failed count the requests of all rounds of a load. Latency omits the requests that

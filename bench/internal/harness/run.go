@@ -30,8 +30,8 @@ type Case struct {
 	// case out, any other one ends the run.
 	Open func(worker int) (Worker, error)
 
-	// Measure, if set, takes the place of Open for what isn't made of steps on goroutines of their own: it measures for one
-	// slice and adds a round to the result. The same errors mean the same.
+	// Measure, if set, replaces Open for a case that doesn't consist of steps on separate goroutines. It measures for one
+	// slice, and adds a round to the result. Its errors have the same meanings as those of Open and Step.
 	Measure func(ctx context.Context, slice time.Duration, to *Result) error
 }
 

@@ -76,7 +76,7 @@ func (r *Report) table(w io.Writer) error {
 	return err
 }
 
-// params are the names of what is varied.
+// params returns the names of the varied parameters.
 func (r *Report) params() (names []string) {
 	if len(r.Results) == 0 {
 		return nil

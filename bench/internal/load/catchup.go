@@ -19,7 +19,7 @@ type catchUp struct {
 	last   []byte // the newest value
 }
 
-// CatchUp writes events and returns what watches all of them anew with each request.
+// CatchUp writes events, and returns a Sender whose every request replays all of those events with a new watcher.
 func (t *Target) CatchUp(ctx context.Context, events int) (Sender, error) {
 	var before etcdserverpb.RangeResponse
 	if err := t.Ask(ctx, kv+"Range", &etcdserverpb.RangeRequest{Key: t.Keys.key(0)}, &before); err != nil {

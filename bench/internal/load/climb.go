@@ -24,7 +24,8 @@ func (c Climb) Holds(o *Outcome) bool {
 	return !o.Overload && o.Failed*100 <= o.Sent && time.Duration(o.Latency.ValueAtPercentile(99)) <= c.Limit
 }
 
-// Next returns the next rate to try after those that held and those that didn't; 0 if the answer is known.
+// Next returns the next rate to try, given the rates that were sustained (held) and the rates that weren't (broke). It
+// returns 0 when the search is complete.
 func (c Climb) Next(held, broke []float64) float64 {
 	switch {
 	case len(held)+len(broke) == 0:

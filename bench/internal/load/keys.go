@@ -54,7 +54,7 @@ func (k Keys) Get(serializable bool) Operation {
 	return k.random(kv+"Range", &etcdserverpb.RangeRequest{Key: k.sample(), Serializable: serializable})
 }
 
-// List reads some keys from one of them on.
+// List returns an operation that reads up to limit keys, from a random key on.
 func (k Keys) List(limit int64) Operation {
 	return k.random(kv+"Range", &etcdserverpb.RangeRequest{Key: k.sample(), RangeEnd: k.end(), Limit: limit})
 }

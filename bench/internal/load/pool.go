@@ -98,7 +98,7 @@ func (p *Pool) Open(connection int, method string, r grpcclient.Receiver) (*grpc
 	return now.Conn.Open(method, r)
 }
 
-// Flush sends what was started on a connection.
+// Flush sends the calls that were started on a connection.
 func (p *Pool) Flush(connection int) {
 	if now := p.slots[connection].current.Load(); now.err == nil {
 		now.Flush()

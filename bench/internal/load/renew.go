@@ -19,7 +19,7 @@ const (
 	leaseTTL   = 3600 // seconds; the leases are revoked at the end
 )
 
-// renewals sends a lease's renewal as its request. Each connection has one stream for all of them.
+// renewals is a Sender whose requests renew leases. Each connection has one stream for all renewals.
 type renewals struct {
 	*Pool
 	first   int64 // the first lease's id; the others follow it
@@ -35,7 +35,7 @@ type renewalStream struct {
 	waiting []grpcclient.Receiver
 }
 
-// Renewals grants leases and returns what renews them.
+// Renewals grants leases, and returns a Sender that renews those leases.
 func (t *Target) Renewals(ctx context.Context, leases int) (Sender, error) {
 	r := &renewals{Pool: t.Pool, first: rand.Int64N(1 << 62), leases: int64(leases), streams: make([]renewalStream, t.Connections())}
 	err := r.each(ctx, "LeaseGrant", func(id int64) proto.Message { return &etcdserverpb.LeaseGrantRequest{ID: id, TTL: leaseTTL} })

@@ -55,7 +55,7 @@ type Outcome struct {
 	Overload      bool             // ended early, because too many requests waited
 }
 
-// Answered are the requests that did what they should.
+// Answered returns the number of successful requests.
 func (o *Outcome) Answered() int64 { return o.Sent - o.Failed }
 
 // PerSecond is the rate of answered requests.
@@ -67,7 +67,7 @@ const (
 	failureRest = 10 * time.Millisecond  // of a client in a closed loop whose request failed
 )
 
-// running is a Run under way.
+// running is the state of a Run in progress.
 type running struct {
 	*Run
 	began time.Time
@@ -83,7 +83,7 @@ type running struct {
 	overslept   time.Duration // by which earlier pauses were too long
 }
 
-// request is a call under way.
+// request is a call in progress.
 type request struct {
 	run   *running
 	conn  int
@@ -94,7 +94,7 @@ type request struct {
 	half  bool // either its start or its end is done with it; after both it can be used again
 }
 
-// Do runs it. It ends early with the context, and what was measured until then counts.
+// Do runs the load. If the context ends early, the measurements until then count.
 func (r *Run) Do(ctx context.Context) (*Outcome, error) {
 	if r.Sender.Connections() == 0 || r.Rate <= 0 && r.Clients < 1 || r.Rate < 0 || math.IsInf(r.Rate, 0) || math.IsNaN(r.Rate) {
 		return nil, errors.New("a load needs connections, and a rate or clients")
@@ -325,7 +325,8 @@ func (r *running) fail(text string, err error) {
 	r.outcome.Errors[text]++
 }
 
-// finish waits for answers that are outstanding. Those that don't come count as failed, with the time that they waited.
+// finish waits for the outstanding responses. A request without a response counts as failed, with the time that it has
+// waited.
 func (r *running) finish(ctx context.Context) {
 	r.mu.Lock()
 	r.stopped = true

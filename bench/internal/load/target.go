@@ -20,7 +20,7 @@ const (
 	removeAtOnce = 10_000 // keys: a server stands still while it deletes
 )
 
-// Fill writes all keys. Progress is called with the number of those that are there.
+// Fill writes all keys, and calls progress with the number of keys written so far.
 func (t *Target) Fill(ctx context.Context, progress func(written int)) error {
 	const part = 10_000
 	fill := t.Calls(t.Keys.Fill())
@@ -52,7 +52,7 @@ func all(ctx context.Context, s Sender, requests int64) error {
 	return nil
 }
 
-// Remove deletes what is below the prefix, in parts, so that other clients wait for none of them for long.
+// Remove deletes the keys below the prefix, in parts, so that no deletion delays other clients for long.
 func (t *Target) Remove(ctx context.Context) error {
 	for from := 0; from <= t.Keys.Count; from += removeAtOnce {
 		end := t.Keys.end()

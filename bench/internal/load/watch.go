@@ -36,7 +36,7 @@ type event struct {
 	left int
 }
 
-// FanOut creates the watchers, on one stream for each connection, and returns what puts their key.
+// FanOut creates the watchers, on one stream for each connection, and returns a Sender that puts their key.
 func (t *Target) FanOut(ctx context.Context, watchers int) (Sender, error) {
 	keys := t.Keys
 	keys.Count, keys.ValueBytes = 1, max(keys.ValueBytes, 16) // a mark and a number have to find room
@@ -89,7 +89,7 @@ func (f *fanOut) Start(connection int, buf []byte, done grpcclient.Receiver) ([]
 	return buf, err
 }
 
-// take removes a put, and returns who is to hear of it; nil if somebody else has taken it.
+// take removes a pending put, and returns the put's receiver, or nil if the put was already removed.
 func (f *fanOut) take(number uint64) grpcclient.Receiver {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -101,7 +101,7 @@ func (f *fanOut) take(number uint64) grpcclient.Receiver {
 	return e.done
 }
 
-// putAnswer ends a request whose put failed, for no watcher will hear of it.
+// putAnswer ends a request whose put has failed, because no watcher will get an event for that put.
 type putAnswer struct {
 	fan    *fanOut
 	number uint64

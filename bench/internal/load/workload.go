@@ -64,7 +64,7 @@ func Find(name string) (Workload, error) {
 	return Workload{}, fmt.Errorf("unknown operation %q", name)
 }
 
-// Events is how many of them a request brings.
+// Events returns the number of events that one request produces.
 func (w Workload) Events(s Settings) int {
 	if w.events == nil {
 		return 1
@@ -72,7 +72,7 @@ func (w Workload) Events(s Settings) int {
 	return w.events(s)
 }
 
-// Open prepares a target for a workload's requests, and returns what sends them. A Sender that is also a Closer must be
+// Open prepares a target for a workload's requests, and returns their Sender. A Sender that is also a Closer must be
 // closed.
 func (w Workload) Open(ctx context.Context, t *Target, s Settings, progress func(written int)) (Sender, error) {
 	if w.fill {
@@ -91,5 +91,5 @@ func (w Workload) Prepared(ctx context.Context, t *Target, s Settings) (Sender, 
 	return t.Calls(w.calls(t.Keys, s)), nil
 }
 
-// Closer is a Sender that has something else than keys on the servers.
+// Closer is a Sender that must release resources other than keys on the servers.
 type Closer interface{ Close(context.Context) error }

@@ -24,7 +24,8 @@ type frame struct {
 	due   time.Time
 }
 
-// framesMax is far above what Raft keeps in flight. A full link loses frames, as the server's does.
+// framesMax is far above the number of frames that Raft keeps in flight. A full link loses frames, as the server's
+// does.
 const framesMax = 4096
 
 func (l *link) send(bytes []byte) {

@@ -122,7 +122,7 @@ func (m *member) handle(ev *event) {
 	}
 }
 
-// propose packs what waits into entries, when and as the policy decides.
+// propose packs the waiting commands into entries, as the batching policy decides.
 func (m *member) propose() {
 	if m.node.Role() != raft.Leader || m.gathers() || len(m.waiting) == 0 {
 		return

@@ -23,7 +23,8 @@ type Cluster interface {
 	Close() error
 }
 
-// Compared are the settings in which other programs stand beside Holdfast: one sync for all that waits.
+// Compared returns the settings in which other programs are compared with Holdfast. In each setting, all waiting
+// commands share one sync.
 func Compared() (list []setting) {
 	for _, n := range proposerCounts[:3] {
 		s := usual

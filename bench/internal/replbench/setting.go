@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// setting is one combination of all that is varied.
+// setting is one combination of the varied parameters.
 type setting struct {
 	members   int
 	network   string // tcp, over loopback, or memory

@@ -46,13 +46,13 @@ const (
 	Full  = "full"
 )
 
-// One is a single setting of a program, one that all have: so many records that wait together, or proposers.
+// One names a single case of a program, by the number of records that share a sync, or of proposers.
 func One(program string, number int) string { return program + "/" + strconv.Itoa(number) }
 
 // endWithin is how long it may take to remove its files after an interruption.
 const endWithin = 10 * time.Second
 
-// Run measures. What the program has to say besides goes to stderr.
+// Run runs the measurement in the program tool, whose messages go to stderr.
 func (o Order) Run(ctx context.Context, tool string, stderr io.Writer, progress func(harness.Progress)) ([]harness.Result, error) {
 	measure := exec.CommandContext(ctx, tool, o.What, o.Dir, o.Which, strconv.Itoa(o.Rounds), o.Slice.String())
 	if o.Method != "" {

@@ -41,7 +41,8 @@ func open(dir string, method fsync.Choice, segment int64) (*Disk, error) {
 // Close removes everything that the measurement has written.
 func (d *Disk) Close() error { return os.RemoveAll(d.dir) }
 
-// Space is how much room a measurement takes at most: a log that grows, one that doesn't, and another program's.
+// Space returns the most disk space that a measurement needs: for a growing log, a recycled log, and another program's
+// log.
 func Space() int64 { return (16 + 8 + 16) * wal.SegmentBytesDefault }
 
 // Cases are the settings as a plan takes them.
@@ -69,7 +70,7 @@ func (d *Disk) fill() error {
 	return errors.Join(err, w.Close())
 }
 
-// writer opens a log for one round: the one that is recycled, or a new one.
+// writer opens the recycled log or a new log for one round.
 func (d *Disk) writer(s setting) (*writer, error) {
 	name := filepath.Join(d.dir, "recycled")
 	if s.fresh {

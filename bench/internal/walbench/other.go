@@ -22,7 +22,8 @@ type Appender interface {
 	Close() error
 }
 
-// Compared are the settings in which other logs stand beside Holdfast's: one sync for all that waits.
+// Compared returns the settings in which other logs are compared with Holdfast's. In each setting, all waiting records
+// share one sync.
 func Compared() (list []setting) {
 	for _, batch := range batches {
 		s := usual

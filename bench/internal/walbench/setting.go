@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// setting is one combination of all that is varied.
+// setting is one combination of the varied parameters.
 type setting struct {
 	policy wal.Policy
 	batch  int // records that wait together

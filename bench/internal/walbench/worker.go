@@ -24,7 +24,7 @@ func (w *Worker) Start() {
 	}()
 }
 
-// Exchange takes back the jobs that are over, and hands out those that are due.
+// Exchange passes the completed jobs to the log, and starts the jobs that are due.
 func (w *Worker) Exchange(log *wal.Log) error {
 	for w.out > 0 {
 		select {

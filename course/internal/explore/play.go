@@ -84,7 +84,7 @@ type Failure struct {
 	Node  uint8  `json:"node,omitempty"`
 	Check string `json:"check"`
 	Text  string `json:"text"`
-	// Sentence says in plain words what failed; Text has the details.
+	// Sentence summarizes the failure in plain words; Text has the details.
 	Sentence string `json:"sentence"`
 }
 
@@ -95,7 +95,7 @@ const (
 	afterFailure  = 300_000
 )
 
-// Play runs what is asked for.
+// Play runs the requested simulation.
 func Play(q *Request) (*Answer, error) {
 	lastRun.Lock()
 	defer lastRun.Unlock()
@@ -177,8 +177,8 @@ func (a *Answer) setResult(r *sim.Result) {
 	}
 }
 
-// part chooses what to show of a drawn run, which lasts for minutes and has a million
-// events: what the reader asks for, or, if it fails, the time around that.
+// part chooses the time span to show of a random run, which lasts for minutes and has a million events: the requested
+// span or, if the run fails, the time around the failure.
 func part(q *Request, o sim.Options) (from, to int64) {
 	if q.From != 0 {
 		return q.From, q.From + partLength

@@ -59,7 +59,7 @@ func NewServer(sources *rebuild.Tree) *Server {
 	return s
 }
 
-// Shorten returns what follows the server's root in an address that opens the page with a fragment. A fragment with a
+// Shorten returns the URL suffix, after the server's root, that opens the page with a fragment. A fragment with a
 // scenario's text would fill a terminal, so a short path redirects to it. Call Shorten at most once.
 func (s *Server) Shorten(fragment string) string {
 	const lineMax, headerMax = 100, 200_000 // Chromium refuses response headers above 256 KiB
@@ -70,10 +70,10 @@ func (s *Server) Shorten(fragment string) string {
 	return "open"
 }
 
-// Close removes what was built.
+// Close removes the programs that the server has built.
 func (s *Server) Close() error { return s.bugs.close() }
 
-// requestMax is a story of a megabyte as JSON, and what was done in it.
+// requestMax allows a scenario of a megabyte as JSON, and the reader's actions in that scenario.
 const requestMax = 8 << 20
 
 // ServeHTTP refuses names other than this machine's: a page of another site could

@@ -56,7 +56,7 @@ func (u *newCredentials) readForChange(args []string) (err error) {
 	return u.check()
 }
 
-// check refuses what an unset variable in a script leaves. A member would accept an empty password.
+// check refuses the empty values that an unset variable in a script produces. A member would accept an empty password.
 func (u *newCredentials) check() (err error) {
 	switch {
 	case u.name == "":

@@ -209,7 +209,7 @@ func backup(ctx context.Context, f *conn.ClientFlags, dir string, keep int) (r b
 	return r, nil
 }
 
-// removeParts removes what interrupted backups have left. The directory is locked.
+// removeParts removes the partial files of interrupted backups. The directory is locked.
 func removeParts(dir string) error {
 	parts, err := filepath.Glob(filepath.Join(dir, backupPrefix+"*"+backupSuffix+partSuffix))
 	for _, part := range parts {

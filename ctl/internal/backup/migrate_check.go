@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/offline"
 )
 
-// NewMigrateCheck returns "holdfast migrate check", a dry run of import that fails for all that would fail a migration.
+// NewMigrateCheck returns "holdfast migrate check", a dry run of import that fails whenever the migration would fail.
 func NewMigrateCheck() *cobra.Command {
 	var f snapshotFlags
 	cmd := &cobra.Command{

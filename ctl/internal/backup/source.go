@@ -30,7 +30,7 @@ type source struct {
 	current    bool  // the member has applied every acknowledged write
 }
 
-// savedSnapshot describes a saved file, and what the other endpoints have that the file may lack.
+// savedSnapshot describes a saved file, and the other endpoints whose data the file may lack.
 type savedSnapshot struct {
 	source
 	exported

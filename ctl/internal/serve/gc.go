@@ -10,10 +10,9 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/periodic"
 )
 
-// Go lets the heap grow in proportion to what is live. A member's live heap is
-// its data, and doubling that is a waste: most of it is chunks without pointers,
-// which cost next to nothing to collect. For a small heap the same rule collects
-// far too often. So the room for garbage is a number of bytes.
+// Go lets the heap grow in proportion to the live heap. A member's live heap is its data, and doubling that memory is
+// wasteful: most of the data is in chunks without pointers, which cost almost nothing to collect. For a small heap, the
+// same rule collects far too often. The allowance for garbage is therefore a number of bytes.
 const (
 	gcRoomBytes  = 64 << 20
 	gcPercentMin = 10

@@ -122,7 +122,7 @@ func (f *grpcProxyFlags) bindClients(cmd *cobra.Command) {
 	flags.Uint32Var(&c.MaxConcurrentStreams, "max-concurrent-streams", c.MaxConcurrentStreams, "maximum number of concurrent requests and streams per client connection")
 }
 
-// bindWork adds the flags about what the proxy does with requests.
+// bindWork adds the flags that control the proxy's handling of requests.
 func (f *grpcProxyFlags) bindWork(cmd *cobra.Command) {
 	c, flags := &f.config, cmd.Flags()
 	flags.BoolVar(&c.IgnoreHealth, "ignore-health", false, ignoreHealthUsage)

@@ -23,7 +23,7 @@ func notifyReady(log *slog.Logger) {
 // statusBytesMax keeps a notification below systemd's limit of 4,096 bytes.
 const statusBytesMax = 2000
 
-// startStatus is the line in "systemctl status" that says what a starting member waits for.
+// startStatus is the line in "systemctl status" that gives the reason for a starting member's wait.
 type startStatus struct {
 	out *logpipe.Writer // a socket that nobody reads blocks its senders
 

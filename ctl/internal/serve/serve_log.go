@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/grpclog"
 )
 
-// libraryLines logs what libraries print; each call of Write is one line.
+// libraryLines logs the output of libraries; each call of Write is one line.
 type libraryLines struct{}
 
 // Write implements io.Writer.

@@ -35,7 +35,7 @@ func DidYouMean(name string, names []string, prefix string) string {
 	return fmt.Sprintf(" (did you mean %s%s?)", prefix, best)
 }
 
-// letters drops what people vary in a name: capitals, dashes, underscores.
+// letters normalizes a name by dropping case, dashes and underscores.
 func letters(name string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '-' || r == '_' {

@@ -106,8 +106,8 @@ func (d *Diagnosis) unlessExited(ctx context.Context, failure, fault error) erro
 	return answers(ctx, fault)
 }
 
-// firstFrame sends how a connection begins, and returns the head of what comes back. From a member that waits nothing
-// comes, so it is asked meanwhile for what.
+// firstFrame sends the HTTP/2 preface, and returns the beginning of the response. A waiting member doesn't respond, so
+// firstFrame also asks for the reason of the wait.
 func (d *Diagnosis) firstFrame(ctx context.Context, conn net.Conn) ([]byte, error) {
 	asking, stop := context.WithCancel(ctx)
 	asked := make(chan error, 1)
@@ -242,7 +242,7 @@ const RenewIt = "replace the member's --cert-file and --key-file (holdfast cert 
 
 var errPeerPort = errors.New("use a client URL instead, usually on port 2379")
 
-// otherProtocol finds out what answers at an endpoint that doesn't serve gRPC.
+// otherProtocol identifies the protocol of an endpoint that doesn't serve gRPC.
 func (d *Diagnosis) otherProtocol(ctx context.Context) error {
 	_, address := d.Address()
 	if d.Secure == nil && d.speaksTLS(ctx) {

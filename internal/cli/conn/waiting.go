@@ -19,11 +19,11 @@ func (e *WaitingError) Error() string {
 // Unwrap returns ErrSilent, because a waiting member doesn't respond over gRPC.
 func (e *WaitingError) Unwrap() error { return ErrSilent }
 
-// waitingAfter is for how long a member may be silent until it is asked what it waits for.
+// waitingAfter is the silence after which a member is asked for the reason of its wait.
 const waitingAfter = 300 * time.Millisecond
 
-// askWaiting asks a member that is silent over gRPC what it waits for. It returns nil if the member doesn't say, or ctx
-// ends before.
+// askWaiting asks a member that is silent over gRPC for the reason of its wait. It returns nil if the member gives no
+// reason, or if ctx ends first.
 func (d *Diagnosis) askWaiting(ctx context.Context) error {
 	select {
 	case <-ctx.Done():

@@ -2,5 +2,5 @@
 
 package faultnet
 
-// socketOwner can't find the process on this system: a cut then affects all that its member receives or sends.
+// socketOwner can't find the process on this system, so a cut affects all of its member's traffic.
 func socketOwner(int, int, []int) int { return -1 }

@@ -124,7 +124,7 @@ func (d *drawing) ticksAcross(s scale, height int) {
 	}
 }
 
-// picture is a drawing with fixed places for all that a page arranges by itself.
+// picture is a drawing with fixed positions for the parts that a page would lay out by itself.
 type picture struct {
 	*drawing
 	Width, Outer     int    // of the whole

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/auth"
 )
 
-// copyOf is a map of its own.
+// copyOf returns a copy of a map.
 func copyOf[V any](from map[string]V) map[string]V {
 	to := map[string]V{}
 	for k, v := range from {
@@ -16,7 +16,7 @@ func copyOf[V any](from map[string]V) map[string]V {
 	return to
 }
 
-// Apply returns the table after a change: the same one if nothing is different.
+// Apply returns the table after a change: the same table if nothing has changed.
 func (t *Table) Apply(c auth.Change) (*Table, error) {
 	next := &Table{Revision: t.Revision + 1, EnabledAt: t.EnabledAt, Users: copyOf(t.Users), Roles: copyOf(t.Roles)}
 	altered, err := next.change(c)
@@ -81,8 +81,7 @@ func (t *Table) changeRole(c auth.Change) (bool, error) {
 	return true, nil
 }
 
-// changeGrant puts a permission in the place of the one on the same range, or
-// takes that away (nil).
+// changeGrant replaces a role's permission on the same range with p, or removes that permission if p is nil.
 func (t *Table) changeGrant(role string, key, end []byte, p *auth.Permission) (bool, error) {
 	old, ok := t.Roles[role]
 	if !ok {
@@ -171,7 +170,7 @@ func (t *Table) revokeRole(c *auth.UserRevoke) (bool, error) {
 	return true, nil
 }
 
-// setRole gives a user a role, or takes it.
+// setRole grants a role to a user, or revokes the role.
 func (t *Table) setRole(user, role string, has bool) {
 	u := t.Users[user]
 	u.Roles = copyOf(u.Roles)

@@ -43,9 +43,8 @@ func (t *Table) Enabled() bool { return t.EnabledAt != 0 }
 // IsRoot reports whether a user has the role root.
 func (t *Table) IsRoot(name string) bool { return t.Users[name].Roles[auth.Root] }
 
-// Covers reports whether the user's roles together reach every key of [key, end).
-// What they leave out begins at key or where some permission ends; so these are
-// the points to look at.
+// Covers reports whether the user's roles together cover every key of [key, end). An uncovered range can begin only at
+// key or at the end of a permission, so Covers tests only those points.
 func (t *Table) Covers(name string, access auth.Access, key, end []byte) bool {
 	if t.IsRoot(name) {
 		return true

@@ -120,7 +120,7 @@ func (l *lane) cancel(a *account, w *waiter) bool {
 	return true
 }
 
-// adjust changes what an account holds.
+// adjust changes the bytes that an account holds.
 func (l *lane) adjust(a *account, bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -128,7 +128,7 @@ func (l *lane) adjust(a *account, bytes int64) {
 	l.serve(a)
 }
 
-// serve grants what has become possible after a change to an account.
+// serve grants the waiting requests that fit after a change to an account.
 func (l *lane) serve(a *account) {
 	l.advance(a)
 	for len(l.line) > 0 && l.withinMax(l.line[0].queue[0].bytes) {

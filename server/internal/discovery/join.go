@@ -54,7 +54,7 @@ func Join(ctx context.Context, config Config, self Self, log *slog.Logger) (clus
 	return cluster, nil
 }
 
-// join reads the registry and does what is missing, until it is complete.
+// join reads the registry and performs the missing steps, until the registry is complete.
 func (j *joiner) join(ctx context.Context) (*registry, error) {
 	for {
 		r, err := j.readRegistry(ctx)

@@ -72,7 +72,7 @@ func (m *directMethod) begin(call rpc.DirectCall) bool {
 	return true
 }
 
-// directClient caches what follows from the metadata of a connection's requests.
+// directClient caches the values that are derived from the metadata of a connection's requests.
 type directClient struct {
 	version metrics.Client
 	account *activity.Account

@@ -131,8 +131,7 @@ func (c *Conn) encode(m any) (mem.BufferSlice, error) {
 	return wire, nil
 }
 
-// incoming turns a client's context into a server's: the metadata that the
-// client sends is what the server receives.
+// incoming turns a client's context into a server's: the outgoing metadata becomes the incoming metadata.
 func incoming(ctx context.Context) context.Context {
 	md, _ := metadata.FromOutgoingContext(ctx)
 	return metadata.NewIncomingContext(ctx, md)

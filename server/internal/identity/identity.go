@@ -84,7 +84,7 @@ func (f Finder) prepareNew(fs disk.FS) error {
 	return nil
 }
 
-// announce tells a service manager what this member waits for.
+// announce reports the reason for this member's wait to a service manager.
 func (f Finder) announce(text string) { reason.AnnounceWait(f.Settings.StartContext(), text) }
 
 // checkFounding checks the settings of a first start. The member may be listed by name

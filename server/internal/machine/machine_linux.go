@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errMlock names what --memory-mlock needs. With a finite limit, a later allocation would fail
-// and crash the running member.
+// errMlock names the privileges that --memory-mlock needs. With a finite limit, a later allocation would fail and crash
+// the running member.
 var errMlock = errors.New("--memory-mlock needs an unlimited RLIMIT_MEMLOCK (ulimit -l, LimitMEMLOCK=infinity) or the capability CAP_IPC_LOCK")
 
 // LockMemory keeps all current and future memory of the process in RAM, each page from its first

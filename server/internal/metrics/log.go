@@ -2,7 +2,7 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// logState has the metrics of what the disk has done to the log.
+// logState has the metrics of damage to the WAL.
 type logState struct {
 	faulty prometheus.Gauge
 	healed prometheus.Counter

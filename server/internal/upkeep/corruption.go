@@ -38,7 +38,7 @@ type corruptionCheck struct {
 	own func(ctx context.Context, revision int64) (peerhttp.Hash, error)
 	// others asks all other members; a Hash has an Err if its member didn't answer.
 	others func(ctx context.Context, revision int64) []peerhttp.Hash
-	// catchUp returns once this member has applied all that was acknowledged before.
+	// catchUp returns once this member has applied all writes that were acknowledged before the call.
 	catchUp func(ctx context.Context) error
 	// compactions returns the latest compactions with their hashes.
 	compactions func(ctx context.Context) ([]mvcc.CompactionHash, error)

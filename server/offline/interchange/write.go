@@ -28,8 +28,8 @@ type Database struct {
 	rest []byte // of the last block
 }
 
-// Open makes the database of a view, of which it holds what hasn't been read. The state may change meanwhile. removed are
-// the ids of removed members.
+// Open returns the database of a view, and retains only the view's unread data. The state may change meanwhile. removed
+// has the IDs of removed members.
 func Open(v *state.View, removed []uint64) (*Database, error) {
 	small, err := smallBuckets(v, removed)
 	if err != nil {

@@ -74,7 +74,7 @@ type Verdict struct {
 	Unreached []string `json:"unreached,omitempty"`
 	// Delivered lists the kinds of the messages that some run delivered from one member to another.
 	Delivered []string `json:"delivered,omitempty"`
-	// Abstractions says, in sentences, what the search leaves out.
+	// Abstractions describes, in sentences, the behavior that the search leaves out.
 	Abstractions []string `json:"abstractions,omitempty"`
 
 	remote bool // the protocol is a program in another language

@@ -44,7 +44,7 @@ func (p *certPlan) printWarning(format string, args ...any) {
 	fmt.Fprintf(&p.output, "Warning: "+format+".\n", args...)
 }
 
-// report prints what is done with a certificate file.
+// report prints the action on a certificate file.
 func (p *certPlan) report(action, path string, cert *x509.Certificate) {
 	about := cert.Subject.CommonName
 	if names := hostsOf(cert); len(names) > 0 {
@@ -269,7 +269,7 @@ func (p *certPlan) verify(chain []*x509.Certificate, at time.Time) error {
 	return err
 }
 
-// warnOfOmissions names what a renewal did not renew, such as kubeadm's healthcheck-client.crt.
+// warnOfOmissions names the certificates that a renewal has skipped, such as kubeadm's healthcheck-client.crt.
 func (p *certPlan) warnOfOmissions(leaves []certLeaf, empty bool) {
 	if empty {
 		p.printWarning("%s had no certificate to renew: if you expected one, check the directory's name, and don't install these files", p.dir)

@@ -35,7 +35,7 @@ func (d *doctor) ownGauge(line *regexp.Regexp) int64 {
 	return 0
 }
 
-// checkMemory compares the memory limit with what the quota needs.
+// checkMemory compares the memory limit with the memory that the quota needs.
 func (d *doctor) checkMemory() {
 	if d.workstation && d.ownGauge(memoryLimitLine()) == 0 {
 		return
@@ -66,8 +66,8 @@ func (d *doctor) checkMemory() {
 		fmt.Sprintf("the member refuses writes once it holds %s of data: add memory, or lower --quota-backend-bytes", cli.BytesText(capacity.DataFor(limit.Bytes))))
 }
 
-// checkDiskSize compares the space for the data directory with what the quota needs. The formula is for the WAL and the
-// snapshots together, so a member with --wal-dir isn't checked.
+// checkDiskSize compares the space for the data directory with the space that the quota needs. The formula is for the
+// WAL and the snapshots together, so a member with --wal-dir isn't checked.
 func (d *doctor) checkDiskSize() {
 	if free, ok := platform.FreeBytes(d.volume(d.dirs().Place().Files)); ok && d.config.WALDir == "" {
 		d.compareDiskSize(free + dirBytes(d.dataDir()))

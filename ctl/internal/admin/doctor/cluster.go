@@ -28,7 +28,7 @@ import (
 
 const (
 	reachTimeout = 2 * time.Second
-	// clocksApartMax is what two clocks may differ by. Answers have whole seconds.
+	// clocksApartMax is the largest accepted difference between two clocks. Responses have whole seconds.
 	clocksApartMax = 3 * time.Second
 )
 
@@ -192,7 +192,7 @@ func reach(ctx context.Context, address string) (took time.Duration, err error) 
 	return time.Since(began), conn.Close()
 }
 
-// MetricsPage is what a member's /metrics has answered.
+// MetricsPage is a member's response to /metrics.
 type MetricsPage struct {
 	Member string
 	Text   []byte

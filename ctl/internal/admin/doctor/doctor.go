@@ -43,7 +43,7 @@ settings that differ between members, and a member that is near its connection l
 
 The exit code is 1 if there is a problem or a warning. A notice is advice only.`
 
-// finding is what one check has found.
+// finding is the result of one check.
 type finding struct {
 	Level  string      `json:"level"` // ok, notice, warning or problem
 	About  string      `json:"about"`

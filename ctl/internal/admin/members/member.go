@@ -152,7 +152,7 @@ func startFirst(list *clientv3.MemberListResponse) string {
 		" (or undo the addition with holdfast member remove). If they have just started, retry in a few seconds"
 }
 
-// explainChange adds what to do to the refusals of a change that a healthy cluster would do.
+// explainChange adds a remedy to the refusal of a change that a healthy cluster would accept.
 func explainChange(err error) error {
 	hint := ""
 	switch {
@@ -273,7 +273,7 @@ func onceConnected[R any](ctx context.Context, cmd *cobra.Command, timeout time.
 	}
 }
 
-// startFlags are what a member without data needs to join a running cluster.
+// startFlags holds the flags with which a member without data joins a running cluster.
 type startFlags struct {
 	Name           string `json:"name"`
 	InitialCluster string `json:"initial_cluster"`
@@ -454,7 +454,7 @@ func plainWord(word string) bool {
 	}) < 0
 }
 
-// assigned is what stands behind NAME= for a shell, in double quotes if it can, as etcdctl has it.
+// assigned quotes the value of a shell assignment NAME=VALUE, with double quotes if possible, as etcdctl does.
 func assigned(word string) string {
 	if plainWord(word) {
 		return `"` + word + `"`

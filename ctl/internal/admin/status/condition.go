@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
-// remedy returns what an operator can do about a member that says why it isn't ready.
+// remedy returns the operator's next step for a member that reports why it isn't ready.
 func remedy(text string) string { return advice.For(conditionOf(text).Code) }
 
 // uncodedTexts maps the texts that carry no code: those of etcd, and the errors of RPCs. The first match counts.

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
-// Row is a row of the status table: what is known about the member at one endpoint.
+// Row is a row of the status table, which describes the member at one endpoint.
 type Row struct {
 	Endpoint string `json:"endpoint"`
 	Name     string `json:"name,omitempty"`
@@ -35,7 +35,7 @@ type Row struct {
 	State string `json:"state"`
 	// Reason is the cause of a state other than ok, if the cause is known.
 	Reason reason.Code `json:"reason,omitempty"`
-	// Next is what an operator can do about it.
+	// Next is the operator's next step.
 	Next          string   `json:"next,omitempty"`
 	Notices       []Notice `json:"notices,omitempty"`
 	SetAsideBytes int64    `json:"set_aside_bytes,omitempty"`

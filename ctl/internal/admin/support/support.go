@@ -143,7 +143,7 @@ func fileName(name string) string {
 	}, name)
 }
 
-// listFiles names what lies in a member's directories.
+// listFiles lists the files in a member's directories.
 func listFiles(dirs ...string) []byte {
 	var b bytes.Buffer
 	for _, dir := range dirs {
@@ -170,7 +170,7 @@ func listFiles(dirs ...string) []byte {
 // logBytesMax is how much of a log's end is packed.
 const logBytesMax = 32 << 20
 
-// readLog returns the end of a log without what clients have written.
+// readLog returns the end of a log, without clients' data.
 func readLog(name string, stdin io.Reader) ([]byte, error) {
 	source := stdin
 	if name != "-" {

@@ -143,8 +143,8 @@ func (d *draft) read() (string, error) {
 	return strings.TrimSuffix(text, "\r"), nil
 }
 
-// trimTo removes what read has dropped, so that "put KEY < FILE" writes the same value. The file is overwritten in
-// place, because a full disk must not cost the text.
+// trimTo removes the bytes that read has dropped, so that "put KEY < FILE" writes the same value. The file is
+// overwritten in place, because a full disk must not cost the text.
 func (d *draft) trimTo(value string) {
 	file, err := os.OpenFile(d.path, os.O_WRONLY, 0)
 	if err != nil {

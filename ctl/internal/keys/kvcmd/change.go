@@ -113,7 +113,7 @@ func (f *changeFlags) apply(ctx context.Context, s changeset.Store, p *changeset
 	return result, err
 }
 
-// applyError adds to an error what was written, and the next step.
+// applyError adds the completed writes and the next step to an error.
 type applyError struct {
 	err error
 	changeset.Result
