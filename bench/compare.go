@@ -36,7 +36,7 @@ const benchCompareExample = `  # Holdfast against etcd: writes and linearizable 
   # latency at fixed rates, with plots
   holdfast bench compare a=10.0.0.1:2379 b=10.0.0.2:2379 --rate 500,1000,2000 --report .`
 
-// benchCompare are the command's settings.
+// benchCompare holds the command's settings.
 type benchCompare struct {
 	benchKV
 	operations []string
@@ -177,7 +177,7 @@ type comparison struct {
 	BaselineFailed float64 `json:"baseline_failed_share"`
 }
 
-// compared are the figures of a round that have ratios. The processor time is there if all members tell it.
+// compared lists the figures of a round that have ratios. It includes the CPU time if all members report it.
 var compared = []struct {
 	name string
 	of   func(harness.Round) float64

@@ -48,7 +48,7 @@ const benchKVExample = `  # what write throughput does this cluster sustain?
   # plot latency against the rate
   holdfast bench kv mixed --report .`
 
-// benchKV are the command's settings.
+// benchKV holds the command's settings.
 type benchKV struct {
 	conn.Flags
 	out         benchOutput

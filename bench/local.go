@@ -27,7 +27,7 @@ takes etcd's flags, such as etcd.
 
 Exit codes: 0 measured, 1 measurement failed.`
 
-// benchLocal are the settings of benchmarks that start members.
+// benchLocal holds the settings of benchmarks that start members.
 type benchLocal struct {
 	out     benchOutput
 	binary  string

@@ -351,5 +351,5 @@ func (m *kvMeasurement) percentiles() *page.Lines {
 	return plot
 }
 
-// linesMax is how many curves can be told apart by colour.
+// linesMax is the number of curves that colors can distinguish.
 const linesMax = 6

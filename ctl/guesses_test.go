@@ -9,8 +9,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
-// wrongGuesses has what users of etcdctl, Consul, Redis or a shell type, the exit code, the advice in the output, and
-// a command that follows the advice and must succeed. Only the help of a command that never ends is run.
+// wrongGuesses lists commands that users of etcdctl, Consul, Redis or a shell type, each with the exit code, the advice
+// in the output, and a command that follows the advice and must succeed. Only the help of a command that never ends is
+// run.
 var wrongGuesses = []struct {
 	typed         string
 	code          int

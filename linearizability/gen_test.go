@@ -7,7 +7,7 @@ import (
 	"sort"
 )
 
-// plan says what a generated history is like.
+// plan holds the parameters of a generated history.
 type plan struct {
 	operations, clients, keys int
 	ambiguous, failed         float64 // share of operations

@@ -16,8 +16,8 @@ type sighting struct {
 
 // checkRealTime verifies that the order of the revisions fits real time:
 //
-//  1. Whatever was known to exist before an operation was called is in what it
-//     returns: its revision is not below it, and above it if it wrote.
+//  1. An operation's revision is at least every revision that was seen before
+//     the operation's call, and is higher if the operation wrote.
 //  2. Nothing is seen before it was asked for: if revision R was seen at time t,
 //     all writes up to R were called by t.
 //  3. Within a session revisions never fall, not even for serializable reads.

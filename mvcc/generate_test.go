@@ -79,8 +79,8 @@ func drawCompare(t *rapid.T, o mvccmodel.View) mvcc.Compare {
 	}
 }
 
-// written is what a transaction changes: as etcd's gate has it, no key is put
-// twice or put and deleted. (The gate looks at one path, this at all.)
+// written holds a transaction's changes. As in etcd's validation, no key is put twice, or put and deleted. That
+// validation looks at one path, and this type at all paths.
 type written struct {
 	puts    [][]byte
 	deletes []*mvcc.DeleteRangeRequest

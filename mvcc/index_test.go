@@ -25,7 +25,7 @@ func fakeItem(key []byte, main int64, tombstone bool) *item {
 	return &item{version: v}
 }
 
-// entry is what the oracle, google/btree, knows of an item.
+// entry is an item of the oracle, google/btree.
 type entry struct {
 	key       string
 	main      int64

@@ -322,7 +322,7 @@ type action struct {
 
 func (a action) String() string { return a.name }
 
-// actions lists what the machine does, each as often as its weight.
+// actions lists the machine's actions, each as often as its weight.
 func (m *machine) actions() (all []action) {
 	for _, a := range []struct {
 		weight int

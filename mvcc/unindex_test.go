@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// shown is all that a store's history shows: its export, its rows, its HashKV and the events from the compacted
+// shown returns every reading of a store's history: its export, its rows, its HashKV and the events from the compacted
 // revision on.
 func shown(t *testing.T, s *mvcc.Store) (text string, records []mvcc.Record) {
 	v := s.View()

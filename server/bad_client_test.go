@@ -152,7 +152,7 @@ func TestBadClientsCostLittle(t *testing.T) {
 	for _, abuse := range []struct {
 		name string
 		do   func(t *testing.T)
-		// heap is what the client may cost while it is there, in bytes.
+		// heap is the most memory that the client may cost while it is connected, in bytes.
 		heap uint64
 	}{
 		{"a header without end", func(t *testing.T) {

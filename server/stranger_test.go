@@ -114,7 +114,7 @@ func (s *stranger) reads(t *testing.T, id uint64, url string) (served []string) 
 	return served
 }
 
-// gains lists what member i gives to the stranger.
+// gains lists the kinds of access that member i gives to the stranger.
 func (c *cluster) gains(t *testing.T, s *stranger, i int) []string {
 	id, url := c.members[i].MemberID(), c.configs[i].ListenPeerURLs
 	gained := s.reads(t, id, url)

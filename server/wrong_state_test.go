@@ -61,7 +61,7 @@ func (c *cluster) outvote(i int, key string) {
 	}
 }
 
-// valueOn returns what a member itself has for a key.
+// valueOn returns a key's value in one member's own state.
 func (c *cluster) valueOn(i int, key string) string {
 	c.t.Helper()
 	value, err := c.readOn(i, key, poll.Limit)

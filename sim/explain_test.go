@@ -13,7 +13,7 @@ import (
 
 var explainedSeeds = flag.Int("explained-seeds", 3, "the number of seeds in TestExplanationsOfSeeds")
 
-// truth is what the oracle and the members themselves say at the end of one instant.
+// truth is the state of the oracle and the members at the end of one instant.
 type truth struct {
 	at int64
 	// committed is the highest index that the oracle knows to be committed.

@@ -112,7 +112,7 @@ func claimedFacts(text string) (facts []string) {
 	return facts
 }
 
-// unclaimed returns what is wrong with the narration of one variant's statements.
+// unclaimed lists the problems in the narration of one variant's statements.
 func unclaimed(statements []statement) (problems []string) {
 	var facts []string
 	for _, st := range statements {

@@ -50,7 +50,7 @@ type anyFault struct {
 	apply  func(*disk.Mem) error
 }
 
-// faults lists what can be done to the blocks of the log and of super.
+// faults lists the possible faults of the blocks of the log and the superblock.
 func (d *driver) faults(t *testing.T) (list []anyFault) {
 	report, err := Verify(d.fs.Clone(), testDir)
 	must(t, err)

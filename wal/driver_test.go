@@ -18,8 +18,7 @@ type driver struct {
 	// jobs are out and not finished.
 	jobs []*Job
 
-	// acked is what must survive; pending, if set, is what may have been
-	// written by the call that failed.
+	// acked is the data that must survive; pending, if set, is the data that the failed call may have written.
 	acked   model
 	pending *model
 	created bool

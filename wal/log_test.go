@@ -160,7 +160,7 @@ func TestAppendCloseOpenRead(t *testing.T) {
 	}
 }
 
-// brief prints what was recovered without the entries.
+// brief formats a recovery's result without the entries.
 func brief(r *Recovered) string {
 	return fmt.Sprintf("boot %d hard %+v snapshot %v log (%v, %d] terms %v configs %d tail %d torn %v damage %v",
 		r.Boot, r.HardState, r.Snapshot.Last, r.Prev, r.Last, r.Terms, len(r.Configs), len(r.Tail), r.Torn, r.Damage)

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// copies returns what another member's log, which is as this one was, has of the wanted
-// entries.
+// copies returns the wanted entries from another member's log, which equals this log before the damage.
 func (m *model) copies(w Wanted) (entries []raft.Entry) {
 	if w.End != (raft.EntryID{}) && (w.End.Index > m.last().Index || w.End.Index < m.first() || m.id(w.End.Index) != w.End) {
 		return nil

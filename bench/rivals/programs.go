@@ -11,7 +11,7 @@ import (
 
 var programs = []replbench.Other{{Name: "etcd", Start: startEtcd}, {Name: "dragonboat", Start: startDragonboat}, {Name: "hashicorp", Start: startHashicorp}}
 
-// freeAddresses are of loopback, and free a moment ago.
+// freeAddresses returns loopback addresses that were free a moment ago.
 func freeAddresses(n int) (list []string, err error) {
 	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

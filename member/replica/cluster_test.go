@@ -42,7 +42,7 @@ type member struct {
 	held  []Event
 	// alter, if set, exchanges events for others.
 	alter func(Event) Event
-	// found and healed is what it told about damage on its disk.
+	// found and healed list the damage on its disk that the member has reported.
 	found  []Damage
 	healed Healed
 	// snapshotsBegun counts the snapshots that it began to write.

@@ -113,7 +113,7 @@ type crashedDisk struct {
 	acknowledged raft.Index
 }
 
-// crashAtEachOperation collects what a kill and two kinds of power cut before each change would leave of m's disk.
+// crashAtEachOperation collects the disks that a kill and two kinds of power cut before each change would leave.
 func (m *member) crashAtEachOperation() *[]crashedDisk {
 	var disks []crashedDisk
 	rng, acknowledged := rand.New(rand.NewPCG(1, 2)), m.c.acknowledgedBy(m)

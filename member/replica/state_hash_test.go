@@ -67,7 +67,7 @@ func TestCompareStates(t *testing.T) {
 	}
 }
 
-// compare is what a member's driver does.
+// compare compares the state hashes, as a member's driver does.
 func (m *member) compare() (Comparison, raft.EntryID) {
 	var others []MemberHashes
 	for _, o := range m.c.nodes {

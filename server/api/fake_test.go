@@ -172,7 +172,7 @@ func (b *fakeBackend) Auth() *auth.View {
 
 func (b *fakeBackend) Tokens() token.Keeper { return b.tokens }
 
-// authChanged is what the apply actor does.
+// authChanged rechecks the watches, as the apply actor does.
 func (b *fakeBackend) authChanged(v *auth.View) {
 	emit := func(id mvcc.StreamID, rs []mvcc.WatchResponse) { b.sinks[id](rs) }
 	b.hub.Publish(emit)

@@ -65,7 +65,7 @@ func (c *offeringConn) Recv() (*pb.LeaseKeepAliveRequest, error) {
 	}
 }
 
-// send is what the reader does with a message.
+// send delivers a message, as the connection's reader does.
 func (c *offeringConn) send(id int64) (direct bool) {
 	synctest.Wait() // until the handler waits
 	c.taken = id
@@ -76,7 +76,7 @@ func (c *offeringConn) send(id int64) (direct bool) {
 	return direct
 }
 
-// write is what the writer does. It returns how many streams had answers.
+// write sends the responses, as the connection's writer does. It returns how many streams had answers.
 func (c *offeringConn) write() int {
 	answers := c.answers
 	c.answers = nil

@@ -56,7 +56,8 @@ func (c *faultyCluster) contend(lease int64, timeout time.Duration) error {
 	}
 }
 
-// contenders records what the applications were told. It knows only their responses and the lifetimes of their leases.
+// contenders records the results that the applications have received. It knows only their responses and the lifetimes
+// of their leases.
 type contenders struct {
 	*faultyCluster
 

@@ -20,7 +20,7 @@ import (
 // fragmentOf opens a scenario's text.
 func fragmentOf(text string) string { return "#text=" + url.QueryEscape(text) }
 
-// overflow describes what doesn't fit the window.
+// overflow lists the elements that don't fit the window.
 const overflow = `[
 	document.documentElement.scrollWidth > innerWidth && "the page is too wide",
 	document.documentElement.scrollHeight > innerHeight && "the page is too high",

@@ -27,7 +27,7 @@ const overlaps = `(() => {
 	return [...covered, ...labels.flatMap((a, i) => labels.slice(0, i).filter((b) => meet(a.box, b.box)).map((b) => a.e.textContent + " covers " + b.e.textContent))].join(", ");
 })()`
 
-// pictureText is what the picture shows, without the timers and the places of the messages.
+// pictureText returns the picture's content, without the timers and the places of the messages.
 const pictureText = `["left", "panels"].map((id) => document.getElementById(id).innerText).join() + [...document.querySelectorAll(".link, .entry")].map((e) => e.dataset.state || e.className)`
 
 // TestLabelsLeaveTimersFree gives every member the widest labels, in rings of each size.

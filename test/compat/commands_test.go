@@ -18,7 +18,7 @@ func command(variables []string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// run returns what a command prints on stdout.
+// run returns a command's standard output.
 func run(t *testing.T, variables []string, args ...string) string {
 	t.Helper()
 	cmd := command(variables, args...)
@@ -38,7 +38,7 @@ var (
 	commandList = regexp.MustCompile(`(?m)^(?:Available Commands|Additional Commands|Server|Keys|Coordination|Cluster|Access control|Backup and recovery|Simulation and testing|Benchmarks):\n(?:  .*\n)+`)
 )
 
-// section is what stands below a heading of a help text.
+// section returns the text below a heading of a help text.
 func section(help, heading, end string) string {
 	_, below, _ := strings.Cut(help, "\n"+heading+"\n")
 	below, _, _ = strings.Cut(below, end)

@@ -20,7 +20,7 @@ type description struct {
 	lines  strings.Builder
 }
 
-// describe lists all that a member holds which fill has filled, one thing a line.
+// describe lists a member's data after fill, one item a line.
 func describe(t *testing.T, endpoint string) string {
 	t.Helper()
 	d := &description{t: t, client: connect(t, endpoint, "root", passwords["root"])}

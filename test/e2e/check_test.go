@@ -72,7 +72,7 @@ func TestCheckExplains(t *testing.T) {
 	}
 }
 
-// followAdvice does what the last lines of holdfast check say, and waits until the member serves.
+// followAdvice follows the advice in the last lines of holdfast check, and waits until the member serves.
 func followAdvice(t *testing.T, m *proc.Member, text string) {
 	t.Helper()
 	_, next, _ := strings.Cut(text, "\nnext ")

@@ -23,7 +23,7 @@ type query struct {
 	by     string // panels and rules
 	name   string // of the series
 	labels string // that it selects, "name=value", or groups by, "name"
-	// least is what the sum over all members must exceed after a little load; −1 allows any value.
+	// least is the value that the sum over all members must exceed after a little load; −1 allows any value.
 	least float64
 	// afterFailures: etcd has the series only after something has failed.
 	afterFailures bool

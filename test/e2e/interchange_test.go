@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// richHistory writes all that a snapshot must carry: puts, deletes, transactions, leases, history below and above a
-// compaction, a tombstone at exactly the compacted revision, keys with unusual bytes. It returns the first revision
-// above the compacted one, whose own hash changes with a restart.
+// richHistory writes every kind of data that a snapshot must carry: puts, deletes, transactions, leases, history below
+// and above a compaction, a tombstone at exactly the compacted revision, keys with unusual bytes. It returns the first
+// revision above the compacted one, whose own hash changes with a restart.
 func richHistory(t *testing.T, c *clientv3.Client) int64 {
 	t.Helper()
 	ctx := patient(t)

@@ -16,7 +16,7 @@ import (
 // expression is a query in PromQL with the texts that are made of its answer.
 type expression struct{ by, text, shown string }
 
-// ownQueries returns what the alert rules and the dashboard in deploy query.
+// ownQueries returns the queries of the alert rules and the dashboard in deploy.
 func ownQueries(t *testing.T) (list []query) {
 	t.Helper()
 	var rules struct {

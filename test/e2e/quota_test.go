@@ -23,9 +23,9 @@ func startKeepingAlarms(t *testing.T, binary string, members int, args ...string
 	return proc.StartForTest(t, proc.Options{Binary: binary, Members: members, Args: args, Env: []string{"ETCD_NOSPACE_AUTO_DISARM_PERCENT=0"}})
 }
 
-// TestQuotaRefusesWritesUntilSpaceIsFreed does what harnesses do with a small quota, on Holdfast and on etcd. An empty
-// store is below it. Overwriting one key reaches it; from then on requests that add data are refused, and others are
-// not. Compaction, defragmentation and disarming free space again.
+// TestQuotaRefusesWritesUntilSpaceIsFreed uses a small quota as harnesses do, on Holdfast and on etcd. An empty store
+// is below it. Overwriting one key reaches it; from then on requests that add data are refused, and others are not.
+// Compaction, defragmentation and disarming free space again.
 func TestQuotaRefusesWritesUntilSpaceIsFreed(t *testing.T) {
 	t.Parallel()
 	for name, binary := range map[string]string{"holdfast": serverBinary, "etcd": etcdBinary} {

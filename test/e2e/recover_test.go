@@ -187,8 +187,8 @@ func TestRecoverDamagedMember(t *testing.T) {
 	refused()
 }
 
-// recoverCluster does what `holdfast recover --help` says. One of the others is first started with its old data: it is
-// refused, and both logs name the way.
+// recoverCluster follows the steps of `holdfast recover --help`. One of the others is first started with its old data:
+// it is refused, and both logs name the way.
 func recoverCluster(t *testing.T, j *joiner, best *proc.Member) {
 	t.Helper()
 	out, err := holdfast(t, "recover", best.DataDir)

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// user is what a scenario gets: a cluster that it shares with other scenarios, a client of all members, and a key
-// prefix of its own.
+// user is a scenario's environment: a cluster that it shares with other scenarios, a client of all members, and its own
+// key prefix.
 type user struct {
 	*testing.T
 	cluster *proc.Cluster

@@ -17,7 +17,7 @@ import (
 // appPassword has characters that JSON and the shell treat specially.
 const appPassword = `s"e\c $ret`
 
-// unknownCA is what each language reports if the member's certificate isn't signed by the CA that the client trusts.
+// unknownCA has each language's error for a member's certificate that isn't signed by the CA that the client trusts.
 var unknownCA = map[string]string{
 	"go":     "context deadline exceeded", // only the library's log has the reason
 	"java":   "does not chain with any of the trust anchors",

@@ -25,7 +25,7 @@ type program struct {
 	done chan struct{} // closed when it has ended
 }
 
-// output is what a program prints.
+// output is a program's captured output.
 type output struct{ proc.Output }
 
 // lines returns the complete lines printed so far.

@@ -138,7 +138,7 @@ func (p *plane) write(name string, content []byte) (path string) {
 	return path
 }
 
-// kubectl returns what the command prints, and fails the test if the command fails.
+// kubectl returns the command's output, and fails the test if the command fails.
 func (p *plane) kubectl(arguments ...string) string {
 	p.t.Helper()
 	cmd := exec.CommandContext(p.t.Context(), "kubectl", append([]string{"--kubeconfig=" + filepath.Join(p.dir, "kubeconfig")}, arguments...)...)

@@ -90,7 +90,7 @@ func TestDeterministicCode(t *testing.T) {
 	}
 }
 
-// nondeterminism names what is wrong with a node, "" for nothing.
+// nondeterminism names the source of nondeterminism in a node, or returns "".
 func nondeterminism(n ast.Node) string {
 	switch n := n.(type) {
 	case *ast.GoStmt:

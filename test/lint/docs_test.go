@@ -20,7 +20,7 @@ var (
 	link       = regexp.MustCompile(`\]\(([^)#]+)(?:#[^)]*)?\)`)
 )
 
-// documents are those that tell people what to type.
+// documents lists the pages that show commands to type.
 var documents = []string{
 	"README.md", "CONTRIBUTING.md", "DESIGN.md", "SECURITY.md", "docs/lab/benchmarks.md", "docs/reference/log-format.md",
 	"docs/install.md", "docs/members.md", "docs/monitoring.md", "docs/faq.md", "docs/glossary.md", "docs/data-model.md", "docs/cluster.md",
@@ -31,7 +31,7 @@ var documents = []string{
 	"docs/reference/memory.md", "docs/reference/failures.md", "docs/releasing.md", "test/long/README.md",
 }
 
-// commands collects what a document shows as code.
+// commands collects a document's code blocks and code spans.
 func commands(text string) []string {
 	var out []string
 	for _, m := range codeBlock.FindAllStringSubmatch(text, -1) {

@@ -115,7 +115,7 @@ func called(call *ast.CallExpr) string {
 	return ""
 }
 
-// unknown is what stands for a part of a text that only a running member knows.
+// unknown returns a placeholder for a part of a text that only a running member knows.
 func unknown(texts []string) []string {
 	if len(texts) == 0 {
 		return []string{"…"}

@@ -75,7 +75,7 @@ func TestDocumentsNameFilesAndCode(t *testing.T) {
 	}
 }
 
-// checkPlace says what is wrong with file.go:name, "" for nothing.
+// checkPlace describes the error in the citation file.go:name, or returns "".
 func (p *tree) checkPlace(folder, file, name string) string {
 	files := p.find(folder, file)
 	if len(files) == 0 {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// facts lists all that clients can read from a cluster.
+// facts lists the data that clients can read from a cluster.
 type facts []string
 
 func (f *facts) add(format string, args ...any) { *f = append(*f, fmt.Sprintf(format, args...)) }

@@ -2,7 +2,7 @@ package fsync
 
 import "os"
 
-// method is a way to ask for durability.
+// method is a system call or an open flag that makes a write durable.
 type method struct {
 	name   string
 	flags  int                                        // with which the file is opened

@@ -26,7 +26,7 @@ const recordsMax = 512
 // usual is the setting that matches the writes of Holdfast's WAL for a single client.
 var usual = setting{methods[0], recycled, 1, 1, false}
 
-// busyOne is the usual setting beside programs that compute.
+// busyOne is the usual setting on a machine whose processors are busy.
 var busyOne = setting{usual.method, usual.layout, usual.records, usual.writers, true}
 
 // Quick varies one choice at a time, from the usual setting.
@@ -70,7 +70,7 @@ func Full() (list []setting) {
 	return list
 }
 
-// Cases are the settings as a plan takes them.
+// Cases returns the settings as the cases of a plan.
 func (d *Disk) Cases(settings []setting) []harness.Case {
 	cases := make([]harness.Case, len(settings))
 	for i, s := range settings {
@@ -110,5 +110,5 @@ func (d *Disk) Expect(settings []setting, rounds int, slice time.Duration) time.
 	return time.Duration(rounds) * (time.Duration(len(settings))*slice + time.Duration(files)*d.fill)
 }
 
-// Space is how much room a measurement takes at most: for each writer a file to recycle, and one of another layout.
+// Space returns the most disk space that a measurement needs: for each writer a file to recycle, and one of another layout.
 func Space() int64 { return 2 * int64(writerCounts[len(writerCounts)-1]) * fileBytes }

@@ -16,11 +16,11 @@ const (
 	// a sync, and the next batch waits behind that sync.
 	slow = 10 * time.Millisecond
 
-	// unsure is how many times the p50 of one round may be that of another before the verdict says so.
+	// unsure is the ratio between two rounds' p50 above which the verdict warns of noise.
 	unsure = 1.5
 )
 
-// Verdict says whether a leader can live on a disk, and how a log should be written to it.
+// Verdict reports whether a disk is fast enough for a leader, and the best way to write a log to that disk.
 type Verdict struct {
 	Fit      bool     `json:"fit"`
 	Problems []string `json:"problems"`         // why it isn't
@@ -141,7 +141,7 @@ func find(results []harness.Result, s setting) *harness.Result {
 	return harness.Find(results, s.params())
 }
 
-// String is the verdict in words, a point on each line.
+// String returns the verdict as text, one finding per line.
 func (v Verdict) String() string {
 	head := "FIT for a leader."
 	if !v.Fit {

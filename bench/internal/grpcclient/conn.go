@@ -27,7 +27,7 @@ type Options struct {
 type Receiver interface {
 	// Message is called for each message of the server. The bytes are valid until it returns.
 	Message([]byte)
-	// End is called once, at last: with nil if the server's status is OK. Errors with a status are those of grpc/status.
+	// End is the last call. Its argument is nil if the server's status is OK. Errors with a status are those of grpc/status.
 	End(error)
 }
 
@@ -204,7 +204,7 @@ func (c *Conn) Close() { c.fail(net.ErrClosed) }
 // Done is closed when the connection has ended.
 func (c *Conn) Done() <-chan struct{} { return c.done }
 
-// Err says why no call can be started; nil if one can.
+// Err returns the error that prevents new calls, or nil.
 func (c *Conn) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -93,14 +93,14 @@ func (s *server) headers(id uint32, last bool, fields ...string) {
 	s.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: s.block(fields...), EndHeaders: true, EndStream: last})
 }
 
-// answer is what a good server does.
+// answer sends a correct response.
 func (s *server) answer(id uint32, message string) {
 	s.headers(id, false, ":status", "200", "content-type", "application/grpc")
 	s.WriteData(id, false, append([]byte{0, 0, 0, 0, byte(len(message))}, message...))
 	s.headers(id, true, "grpc-status", "0")
 }
 
-// reply collects what a call hears.
+// reply collects a call's messages and its end.
 type reply struct {
 	messages []string
 	ended    chan error

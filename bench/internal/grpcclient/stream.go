@@ -61,7 +61,7 @@ func (c *Conn) start(method string, message []byte, last bool, r Receiver) (*Str
 	return s, c.begin(s)
 }
 
-// streamsKept is how many ended calls of one message are kept, so that the next ones need no new memory.
+// streamsKept is the number of ended unary calls that are kept for reuse.
 const streamsKept = 1024
 
 func (c *Conn) fresh() *Stream {

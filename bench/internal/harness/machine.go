@@ -61,10 +61,10 @@ func (m Machine) HasOption(name string) bool {
 	return false
 }
 
-// tooFast is less than the way to any drive and back takes: such a sync has only reached memory.
+// tooFast is shorter than the round trip to any drive: such a sync has only reached memory.
 const tooFast = 10 * time.Microsecond
 
-// Pointless says why a sync that takes so long (p50) stores nothing for good here, "" if it does.
+// Pointless returns the reason why a sync with this median duration can't be durable here, or "".
 func (m Machine) Pointless(p50 time.Duration) string {
 	switch {
 	case m.FileSystem == "tmpfs" || m.FileSystem == "ramfs":

@@ -43,7 +43,7 @@ const (
 	latencyMax  = 10 * time.Minute     // a longer step counts as one of this length
 )
 
-// NewResult is empty.
+// NewResult returns an empty Result.
 func NewResult(c *Case) Result {
 	return Result{Case: c, Latency: NewHistogram(), Undisturbed: NewHistogram()}
 }
@@ -72,7 +72,7 @@ func (r *Result) add(runs []run) {
 	r.addRound(all, undisturbed, perSecond, nil)
 }
 
-// AddRound is for measurements that aren't a Plan's, such as a load with a fixed rate.
+// AddRound records a round that was measured outside a Plan, such as a load with a fixed rate.
 func (r *Result) AddRound(latency *hdrhistogram.Histogram, perSecond float64, metrics ...Metric) {
 	r.addRound(latency, latency, perSecond, metrics)
 }

@@ -87,7 +87,7 @@ func (r *Report) params() (names []string) {
 	return names
 }
 
-// units are those of the further figures, from the first result that has any.
+// units returns the units of the additional metrics, from the first result that has any.
 func (r *Report) units() (units []string) {
 	for i := range r.Results {
 		for _, m := range r.Results[i].Metrics() {

@@ -13,7 +13,7 @@ type waits struct {
 	text [64]byte
 }
 
-// newWaits is for the thread that calls it.
+// newWaits returns the waits of the calling thread.
 func newWaits() *waits {
 	f, err := os.Open("/proc/thread-self/schedstat")
 	if err != nil {

@@ -103,7 +103,7 @@ func (s *renewalStream) Message(m []byte) {
 	done.End(outcome)
 }
 
-// leftTTL is the field of that name in a LeaseKeepAliveResponse; it isn't there if the lease isn't.
+// leftTTL is the field of that name in a LeaseKeepAliveResponse; it is absent if the lease doesn't exist.
 func leftTTL(m []byte) int64 {
 	for len(m) > 0 {
 		number, kind, n := protowire.ConsumeTag(m)

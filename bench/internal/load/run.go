@@ -261,7 +261,7 @@ func (r *running) release(q *request) {
 	}
 }
 
-// Message is for operations that look at answers; a load has no use for them.
+// Message ignores the response, which a load doesn't need.
 func (q *request) Message([]byte) {}
 
 // End counts the answer. In a closed loop the client goes on.

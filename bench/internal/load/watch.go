@@ -30,7 +30,7 @@ type fanOut struct {
 	ready   chan error // hears when all watchers are there, or an error before that
 }
 
-// event is a put that some watchers haven't heard of.
+// event is a put whose event some watchers have yet to receive.
 type event struct {
 	done grpcclient.Receiver
 	left int
@@ -166,7 +166,7 @@ func (f *fanOut) count(m []byte) {
 	}
 }
 
-// End is the end of a connection's watchers. Puts that they were to hear of have failed.
+// End handles the end of a connection's watch stream. The pending puts fail.
 func (f *fanOut) End(err error) {
 	if err == nil {
 		err = errStreamEnded

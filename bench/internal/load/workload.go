@@ -30,7 +30,7 @@ type kind struct {
 	events func(Settings) int // that one request brings; nil for one
 }
 
-// Workloads are all there are.
+// Workloads lists all workloads.
 var Workloads = []Workload{
 	{"put", "writes a random key", false, kind{calls: func(k Keys, _ Settings) Operation { return k.Put() }}},
 	{"get", "reads a random key (linearizable)", false, kind{fill: true, calls: func(k Keys, _ Settings) Operation { return k.Get(false) }}},
@@ -83,7 +83,7 @@ func (w Workload) Open(ctx context.Context, t *Target, s Settings, progress func
 	return w.Prepared(ctx, t, s)
 }
 
-// Prepared is Open for a target whose keys are there already.
+// Prepared is like Open, for a target whose keys already exist.
 func (w Workload) Prepared(ctx context.Context, t *Target, s Settings) (Sender, error) {
 	if w.open != nil {
 		return w.open(ctx, t, s)

@@ -26,7 +26,7 @@ type Cluster struct {
 	load.Target
 	Client *clientv3.Client // for what isn't measured, and for maintenance
 	Leader int              // its index among the members
-	// Dropper is a program, with its first arguments, that calls Drop; works need it whose answers are large.
+	// Dropper is a program, with its first arguments, that calls Drop; a Work with a large response needs a Dropper.
 	Dropper []string
 
 	connections int

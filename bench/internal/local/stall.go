@@ -19,7 +19,7 @@ type Work struct {
 	do   func(context.Context, *Cluster) error
 }
 
-// Works are those during which etcd's clients wait longest.
+// Works lists the tasks during which etcd's clients wait longest.
 var Works = []Work{
 	{"compaction", "discards all old revisions", compact},
 	{"snapshot", "streams a snapshot to a client", func(ctx context.Context, c *Cluster) error {

@@ -20,7 +20,7 @@ const (
 	startMax     = 30 * time.Second // until there is a leader; much less, unless the machine stands still
 )
 
-// cluster is members that run.
+// cluster is a set of running members.
 type cluster struct {
 	dir     string
 	fs      vfs.FS

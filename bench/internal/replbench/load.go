@@ -37,10 +37,10 @@ func Open(dir string, method fsync.Choice) (*Disk, error) {
 // Close removes everything that the measurement has written.
 func (d *Disk) Close() error { return os.RemoveAll(d.dir) }
 
-// Space is how much room a measurement takes at most: five logs that grow for a second or so.
+// Space returns the most disk space that a measurement needs: five logs that grow for a second or so.
 func Space() int64 { return 1 << 30 }
 
-// Cases are the settings as a plan takes them.
+// Cases returns the settings as the cases of a plan.
 func (d *Disk) Cases(settings []setting) (cases []harness.Case) {
 	for _, s := range settings {
 		cases = append(cases, harness.Case{
@@ -78,7 +78,7 @@ func (d *Disk) measure(ctx context.Context, s setting, slice time.Duration, to *
 	return ctx.Err()
 }
 
-// load is proposers that each wait for their command.
+// load is a set of proposers, each of which waits for its command.
 type load struct {
 	propose func(*proposal) bool // false: it will never succeed
 	over    atomic.Bool

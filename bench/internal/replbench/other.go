@@ -9,14 +9,14 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 )
 
-// Other is the replication of another program.
+// Other describes another program's replication.
 type Other struct {
 	Name string
 	// Start makes members with empty disks below dir, linked over loopback TCP, and waits for a leader.
 	Start func(dir string, members int) (Cluster, error)
 }
 
-// Cluster is such members.
+// Cluster is a running cluster of another program.
 type Cluster interface {
 	// Propose returns when the leader has applied the command. Many goroutines call it at the same time.
 	Propose(command []byte) error
@@ -34,7 +34,7 @@ func Compared() (list []setting) {
 	return list
 }
 
-// Others are the cases of another program, which does the rest in its own way.
+// Others returns the cases of another program, which keeps its own choices for all other settings.
 func (d *Disk) Others(o Other) (cases []harness.Case) {
 	for _, s := range Compared() {
 		cases = append(cases, harness.Case{

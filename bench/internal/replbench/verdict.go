@@ -53,7 +53,7 @@ func find(results []harness.Result, name string, s setting) *harness.Result {
 	return harness.Find(results, s.params(name))
 }
 
-// String is the verdict in words, a point on each line.
+// String returns the verdict as text, one finding per line.
 func (v *Verdict) String() string {
 	return v.Under("Effect of each setting:")
 }

@@ -45,7 +45,7 @@ func (d *Disk) Close() error { return os.RemoveAll(d.dir) }
 // log.
 func Space() int64 { return (16 + 8 + 16) * wal.SegmentBytesDefault }
 
-// Cases are the settings as a plan takes them.
+// Cases returns the settings as the cases of a plan.
 func (d *Disk) Cases(settings []setting) (cases []harness.Case) {
 	for _, s := range settings {
 		cases = append(cases, harness.Case{

@@ -15,7 +15,7 @@ type Other struct {
 	Open func(dir string) (Appender, error) // a new log; its folder isn't there yet
 }
 
-// Appender is such a log while it is open.
+// Appender is an open log of another program.
 type Appender interface {
 	// Append returns when all records are durable, after as few syncs as the log needs.
 	Append(records [][]byte) error

@@ -31,7 +31,7 @@ const (
 	sizeMax  = 16 << 10
 )
 
-// usual is a member with 64 clients.
+// usual is the setting of a member with 64 clients.
 var usual = setting{policy: policies[0], batch: 64, entry: 256}
 
 // Quick varies one thing at a time, from the usual setting.

@@ -11,7 +11,7 @@ import (
 // Verdict reports the gain and cost of each sync policy, and compares the WAL with other logs.
 type Verdict struct {
 	harness.Findings
-	// GroupGain is how many times as many records a second are stored with one sync for 64 as with one for each.
+	// GroupGain is the throughput with one sync per 64 records, divided by the throughput with one sync per record.
 	GroupGain float64 `json:"group_gain"`
 	Ratios    []Ratio `json:"ratios,omitempty"`
 }
@@ -60,5 +60,5 @@ func find(results []harness.Result, log string, s setting) *harness.Result {
 	return harness.Find(results, s.params(log))
 }
 
-// String is the verdict in words, a point on each line. All times are medians.
+// String returns the verdict as text, one finding per line. All times are medians.
 func (v *Verdict) String() string { return v.Under("Median latency by sync policy:") }

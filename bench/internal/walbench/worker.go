@@ -8,7 +8,7 @@ type Worker struct {
 	out        int // jobs that haven't come back
 }
 
-// kinds is how many jobs of a log may be out at once: one of each kind.
+// kinds is the number of a log's jobs that may run at once: one of each kind.
 const kinds = 3
 
 // Start comes first.

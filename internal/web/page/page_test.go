@@ -52,7 +52,7 @@ func elements(t *testing.T, text string) map[string]int {
 	}
 }
 
-// foreign is all that a browser would load.
+// foreign matches every reference that a browser would load.
 var foreign = regexp.MustCompile(`(?i)\ssrc=|href="[^#]|@import|url\(|https?://`)
 
 func TestPage(t *testing.T) {

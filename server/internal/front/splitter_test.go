@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
-// flight is what an HTTP/2 client sends first: preface, settings and perhaps a request.
+// flight returns an HTTP/2 client's first bytes: preface, settings and perhaps a request.
 func flight(request map[string]string) string {
 	var out, header bytes.Buffer
 	out.WriteString(http2.ClientPreface)

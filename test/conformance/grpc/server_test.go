@@ -95,7 +95,7 @@ func start(t *testing.T, secure bool) *served {
 	return s
 }
 
-// nameServer adds what grpc-go's test service leaves out, and the case pick_first_unary wants.
+// nameServer adds the server ID that grpc-go's test service leaves out, and that the case pick_first_unary needs.
 func nameServer(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	response, err := handler(ctx, request)
 	if r, ok := request.(*testpb.SimpleRequest); ok && r.FillServerId && err == nil {

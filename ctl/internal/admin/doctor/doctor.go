@@ -104,8 +104,8 @@ func (f *MemberFlags) Bind(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.configFile, "config-file", "", "read the member's settings from this YAML or JSON file, as serve does")
 }
 
-// Settings reads them as the member does; args are its flags. They name the endpoints and the
-// certificates, if nothing else does.
+// Settings reads the member's settings as the member does; args are its flags. The settings supply the endpoints and
+// the certificates, if nothing else does.
 func (f *MemberFlags) Settings(cmd *cobra.Command, args []string) (*options.Set, error) {
 	if f.configFile != "" {
 		args = append([]string{"--config-file", f.configFile}, args...)
@@ -225,7 +225,7 @@ func (d *doctor) reportSettingsWarnings() {
 	}
 }
 
-// dataDir is where the member's data lies.
+// dataDir returns the member's data directory.
 func (d *doctor) dataDir() string { return cmp.Or(d.config.DataDir, d.config.Name+".etcd") }
 
 // urlsOf splits a list, without empty ones.

@@ -125,7 +125,7 @@ func change(cmd *cobra.Command, f *conn.ClientFlags, do func(context.Context, *c
 	return status.RefusalWithConnection(cmd, &f.Flags, err)
 }
 
-// startFirst says who has to start before the members may change.
+// startFirst names the members that must start before the membership may change.
 func startFirst(list *clientv3.MemberListResponse) string {
 	var missing []string
 	if list != nil {

@@ -253,7 +253,7 @@ func Answered(r Row) bool { return r.Role != UnreachableRole }
 
 func memoryOnly(r Row) bool { return r.Has(reason.DataDirRemoved) }
 
-// Label is how an operator calls a member.
+// Label returns the name by which an operator knows the member.
 func (r *Row) Label() string {
 	switch {
 	case r.Name != "":

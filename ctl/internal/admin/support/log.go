@@ -37,7 +37,7 @@ var keptFields = slices.Sorted(strings.FieldsSeq(`
 const leftOut = "left out"
 
 var (
-	// quotedText is how an error cites a key or other input. The text may have been truncated.
+	// quotedText matches a key or other input that an error cites. The text may have been truncated.
 	quotedText = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`"(?:[^"\\]|\\.)*("|$)`) })
 	// localMessage matches a line of "holdfast local" up to its first field. That format doesn't delimit values.
 	localMessage = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\S+ │ )?(debug|info |warn |error) [^="]*`) })

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
-// inUse is what the process that is killed has to give back: on any machine some milliseconds' work.
+// inUse is the memory that the killed process must release, which takes some milliseconds on any machine.
 const inUse = 512 << 20
 
 func TestMain(m *testing.M) {
