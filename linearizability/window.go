@@ -94,7 +94,7 @@ func newWindow(h *History, replay *Replay, list []atRevision, from int64, operat
 			op := &h.Operations[list[i].operation]
 			made := replay.Operation(revision) == list[i].operation
 			if revision == from && made {
-				continue // it is what made the first state
+				continue // the initial state includes its changes
 			}
 			w.add(list[i], op, made)
 		}

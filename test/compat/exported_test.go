@@ -21,7 +21,7 @@ var intendedChanges = map[string]string{
 		PeerMark (*Node).PeerMarks DiskState.Peers Fence.Mark FenceNotice.Mark
 		(*Node).SetNoRoom (*Node).ShortOfRoom (*Node).OthersSuffice PeerReport.ReadsConfirmations`,
 	"transport/tcp": "Config.Mark",
-	"wal": `ErrAmnesiac (*Log).TakeBackStart Floor SuperRow.Floor
+	"wal": `ErrAmnesiac (*Log).TakeBackStart Floor SuperRow.Floor Mend OpenMend (*CorruptError).Mendable
 		PeerMark (*Log).SetPeers Recovered.Peers Remembered SuperRow.Peers`,
 }
 
