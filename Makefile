@@ -16,14 +16,7 @@ TEST_FLAGS ?=
 STEPS      ?=
 FOR        ?= 10m
 TORTURE_ARGS ?=
-DISK_FAULTS_ARGS ?=
-GUEST_ARGS ?=
-PROCEDURES_ARGS ?=
-APPLICATIONS_ARGS ?=
-FAILURES_ARGS ?=
-BYSTANDERS_ARGS ?=
-SCRIPTS_ARGS ?=
-SICK_ARGS  ?=
+ARGS       ?=
 COVERAGE_ARGS ?=
 MUTANTS_ARGS ?=
 PACKAGING_ARGS ?=
@@ -193,8 +186,8 @@ auth-fuzz: ## a million random requests under random permissions (minutes)
 examples: ## the example programs and the manual's commands in all languages (needs Maven, Node, Python, jq)
 	$(GO) test -p 1 -count=1 -timeout 30m -v ./test/examples ./test/docs -languages go,curl,python,node,java
 
-scripts: ## the released manual's commands in pipes, loops, terminals and so on, compared with the last release (needs Linux); SCRIPTS_ARGS='-run watch -v'
-	$(GO) run ./test/scripts $(SCRIPTS_ARGS)
+scripts: ## the released manual's commands in pipes, loops, terminals and so on, compared with the last release (needs Linux); ARGS='-run watch -v'
+	$(GO) run ./test/trials $@ $(ARGS)
 
 typecheck: ## type-check all packages for Windows, 32-bit ARM and macOS (seconds)
 	$(GO) run ./test/typecheck windows/amd64 linux/arm darwin/arm64
@@ -264,24 +257,24 @@ torture-tls: build ## replace every process, member, certificate and CA under lo
 	$(BIN)/holdfast torture --secure --each --faults roll,rebuild,renew --round 30s --for $(FOR) --report $(BIN)/secure $(TORTURE_ARGS)
 
 disk-faults: ## damage each part of a member's files, for Holdfast and etcd (10 minutes); MIX=50 for random faults from SEED
-	$(GO) run ./test/diskfaults $(if $(MIX),-mix $(MIX) -seed $(SEED)) $(DISK_FAULTS_ARGS)
+	$(GO) run ./test/trials $@ $(if $(MIX),-mix $(MIX) -seed $(SEED)) $(ARGS)
 
-guest: ## power cuts, I/O errors, full volumes and the .deb under systemd, on an emulated Linux machine (needs Debian and qemu); GUEST_ARGS='-run xfs'
-	$(GO) run ./test/guest $(GUEST_ARGS)
+guest: ## power cuts, I/O errors, full volumes and the .deb under systemd, on an emulated Linux machine (needs Debian and qemu); ARGS='-run xfs'
+	$(GO) run ./test/trials $@ $(ARGS)
 
 ##@ Compatibility with etcd
 
-procedures: ## operators' procedures on Holdfast and etcd; PROCEDURES_ARGS='-run restore -v'
-	$(GO) run ./test/procedures $(PROCEDURES_ARGS)
+procedures: ## operators' procedures on Holdfast and etcd; ARGS='-run restore -v'
+	$(GO) run ./test/trials $@ $(ARGS)
 
-applications: ## client libraries through restarts and other events, on Holdfast and etcd (needs Maven, Node, Python); APPLICATIONS_ARGS='-run pause -v'
-	$(GO) run ./test/applications $(APPLICATIONS_ARGS)
+applications: ## client libraries through restarts and other events, on Holdfast and etcd (needs Maven, Node, Python); ARGS='-run pause -v'
+	$(GO) run ./test/trials $@ $(ARGS)
 
-failures: ## every RPC without a quorum, with a hung disk and so on, on Holdfast, its last release and etcd (needs strace); FAILURES_ARGS='-run stop'
-	$(GO) run ./test/failures $(FAILURES_ARGS)
+failures: ## every RPC without a quorum, with a hung disk and so on, on Holdfast, its last release and etcd (needs strace); ARGS='-run stop'
+	$(GO) run ./test/trials $@ $(ARGS)
 
-sick-members: ## clients of a cluster with one sick member, against a killed member and etcd (needs Maven, strace); SICK_ARGS='-run full -v'
-	$(GO) run ./test/sick $(SICK_ARGS)
+sick-members: ## clients of a cluster with one sick member, against a killed member and etcd (needs Maven, strace); ARGS='-run full -v'
+	$(GO) run ./test/trials $@ $(ARGS)
 
 conformance: ## etcd's client test suite; CONFORMANCE='-run TestKV -v'
 	$(GO) test -C test/conformance/embedding -count=1 .
@@ -336,8 +329,8 @@ bench-bound: ## peak memory and disk space through fill, backup, delete, compact
 bench-leases: ## keep-alive throughput, surviving registrations and lease expiry lag, for both servers
 	$(GO) run ./bench/leases $(BENCH_ARGS)
 
-bystanders: ## a modest client's latency beside each kind of busy client, on Holdfast, its last release and etcd (needs an idle machine); BYSTANDERS_ARGS='-run puts'
-	$(GO) run ./test/bystanders $(BYSTANDERS_ARGS)
+bystanders: ## a modest client's latency beside each kind of busy client, on Holdfast, its last release and etcd (needs an idle machine); ARGS='-run puts'
+	$(GO) run ./test/trials $@ $(ARGS)
 
 bench-zookeeper: ## ZooKeeper from Maven Central, etcd and Holdfast: create, set and get with 1, 100 and 1000 clients (needs Java and Maven)
 	$(GO) run ./bench/zookeeper $(BENCH_ARGS)

@@ -133,8 +133,8 @@ var figures = []figure{
 	}, {
 		// Exit code 1 means that Holdfast missed a target. The table publishes those misses.
 		name: "bystanders", page: "test/bystanders/README.md", takes: "15 min", needs: idle + ", 10 GiB of memory", disk: os.TempDir(),
-		command: `go build -o "$OUT/bystanders" ./test/bystanders
-			"$OUT/bystanders" -server holdfast,previous,etcd -o markdown || [ $? = 1 ]`,
+		command: `go build -o "$OUT/trials" ./test/trials
+			"$OUT/trials" bystanders -server holdfast,previous,etcd -o markdown || [ $? = 1 ]`,
 		blocks: []renderer{bystandersTable},
 	}, {
 		name: "differential", page: "docs/lab/benchmarks.md", takes: "15 min",

@@ -1,9 +1,9 @@
-// Command applications runs the manual's example uses with real client libraries, while ordinary events happen to real
+// Package applications runs the manual's example uses with real client libraries, while ordinary events happen to real
 // clusters of Holdfast and of etcd. It fails if Holdfast violates an application's invariant, or stops an application
 // that keeps running on etcd. docs/reference/failures.md has the exceptions. The program needs Linux, a JDK with
 // Maven, Python and Node, and installs the libraries in the user's cache directory.
 //
-//	make applications APPLICATIONS_ARGS='-libraries go -run kill -v'
+//	make applications ARGS='-libraries go -run kill -v'
 //
 // Go and jetcd run every use; Python and Node run configuration and locks. The invariants are:
 //
@@ -27,7 +27,7 @@
 // their protocol. The applications are in go_program.go, go_uses.go and testdata, and libraries.go starts them.
 // check.go judges their reports against the history, result.go compares the servers, and exceptions.go lists the
 // permitted failures.
-package main
+package applications
 
 import (
 	"context"
@@ -36,7 +36,8 @@ import (
 	"github.com/holdfast-db/holdfast/test/runner"
 )
 
-func main() {
+// Main runs "trials applications".
+func Main() {
 	selected := libraries
 	flag.Func("libraries", "comma-separated client libraries to run beside Go's (default jetcd,python,node)", func(list string) (err error) {
 		selected, err = selectLibraries(list)

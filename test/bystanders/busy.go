@@ -1,4 +1,4 @@
-package main
+package bystanders
 
 import (
 	"cmp"
@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/ctxtime"
 )
 
-// busyArgument makes this program the busy client. That process reads a plan, prepares, and writes true. It then
+// busyArgument makes "trials bystanders" the busy client. That process reads a plan, prepares, and writes true. It then
 // reads true, runs the activity, and writes a busyResult. All messages are JSON.
 const busyArgument = "busy-client"
 

@@ -1,14 +1,14 @@
-// Command bystanders measures what one busy client costs the other clients of a real three-member cluster, on Holdfast,
+// Package bystanders measures what one busy client costs the other clients of a real three-member cluster, on Holdfast,
 // its last release and etcd. It fails if Holdfast misses a target. README.md has the method, the targets
 // and the results. The program needs an idle machine.
 //
-//	make bystanders BYSTANDERS_ARGS='-run large-puts -server holdfast,previous -busy-at follower -v'
+//	make bystanders ARGS='-run large-puts -server holdfast,previous -busy-at follower -v'
 //
 // Binaries that the flags name should all be built in the same way, because the verdict compares their throughput.
 //
 // In reading order: activities.go and modest.go are the two axes of the table. trial.go runs one activity on a new
 // cluster, and busy.go is the busy client's process. verdict.go has the targets, and report.go prints the tables.
-package main
+package bystanders
 
 import (
 	"context"
@@ -30,7 +30,8 @@ type settings struct {
 	busyAt   []int // the members that the busy client connects to
 }
 
-func main() {
+// Main runs "trials bystanders".
+func Main() {
 	if len(os.Args) == 2 && os.Args[1] == busyArgument {
 		if err := runBusyClient(os.Stdin, os.Stdout); err != nil {
 			fmt.Fprint(os.Stderr, err)

@@ -1,4 +1,4 @@
-package main
+package bystanders
 
 import (
 	"cmp"
@@ -181,7 +181,7 @@ func (t *trial) startBusyClient() (commands *json.Encoder, receive func(report a
 	self, err := os.Executable()
 	t.Must("find this program", err)
 	var stderr strings.Builder
-	cmd := exec.CommandContext(t.ctx, self, busyArgument)
+	cmd := exec.CommandContext(t.ctx, self, "bystanders", busyArgument)
 	cmd.Stderr, cmd.SysProcAttr = &stderr, platform.ChildAttributes(syscall.SIGKILL)
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()

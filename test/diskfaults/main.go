@@ -1,10 +1,10 @@
-// Command diskfaults corrupts the files of one member of a real cluster, one location at a time, and reports whether
+// Package diskfaults corrupts the files of one member of a real cluster, one location at a time, and reports whether
 // the member recovers and whether acknowledged keys survive. It tests both Holdfast and etcd.
 //
-//	go run ./test/diskfaults                  all faults, both servers, as tables
-//	go run ./test/diskfaults -run 'Holdfast.*superblock' -v
-//	go run ./test/diskfaults -o json          one result for each fault
-//	go run ./test/diskfaults -mix 50 -seed 7  rounds of random faults on several disks, Holdfast only
+//	go run ./test/trials disk-faults                  all faults, both servers, as tables
+//	go run ./test/trials disk-faults -run 'Holdfast.*superblock' -v
+//	go run ./test/trials disk-faults -o json          one result for each fault
+//	go run ./test/trials disk-faults -mix 50 -seed 7  rounds of random faults on several disks, Holdfast only
 //
 // In each trial, keys are written to three members. A follower is stopped with SIGTERM, or killed after two idle
 // seconds, and one location on its disk is corrupted. More keys are written to the other members. Then the follower is
@@ -16,7 +16,7 @@
 // series.go corrupts one disk, pair.go two, and no_quorum.go leaves no quorum. cluster.go has their steps, judge.go
 // checks the outcomes, and report.go prints the tables. For -mix, mix_draw.go generates a round from its seed, mix.go
 // runs it, and mix_judge.go has the invariants.
-package main
+package diskfaults
 
 import (
 	"context"
@@ -28,11 +28,12 @@ import (
 	"github.com/holdfast-db/holdfast/test/runner"
 )
 
-func main() {
+// Main runs "trials disk-faults".
+func Main() {
 	flag.Func("only", "the same as -run", func(pattern string) error { return flag.Set("run", pattern) })
 	rounds := flag.Int("mix", 0, "instead of the trials, run this many rounds of random faults on several disks")
 	seed := flag.Uint64("seed", 1, "with -mix: seed of the first round")
-	suite := runner.Suite{Command: "diskfaults", Noun: "trial", Parallel: 3}
+	suite := runner.Suite{Command: "disk-faults", Noun: "trial", Parallel: 3}
 	suite.Names = newPlan(func(string, string) bool { return false }, holdfast(), etcd()).titles
 	suite.Run = func(ctx context.Context, o runner.Options) error {
 		if *rounds > 0 {

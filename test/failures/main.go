@@ -1,9 +1,9 @@
-// Command failures makes every RPC through the Go client, without a deadline, while a member is in a lasting condition
+// Package failures makes every RPC through the Go client, without a deadline, while a member is in a lasting condition
 // such as a partition. It compares the results of Holdfast, its previous release and etcd, and fails at any difference
 // that the manual doesn't list. docs/reference/failures.md has the results. The program needs Linux, and strace to make
 // syncs hang.
 //
-//	make failures FAILURES_ARGS='-run stop.password -v'
+//	make failures ARGS='-run stop.password -v'
 //
 // A trial is named CONDITION.VARIANT, where the variant is plain, password, tls or password-tls. Six clusters run at the
 // same time. On a busy machine, use -parallel 3: a call that waits seconds for a CPU counts as a difference.
@@ -26,7 +26,7 @@
 // In reading order: conditions.go and calls.go are the two axes of the table. trial.go runs the calls of one condition
 // side by side, and survey.go finds what they left behind. result.go compares the servers, differences.go lists the
 // permitted differences, and report.go prints the table.
-package main
+package failures
 
 import (
 	"context"
@@ -49,7 +49,8 @@ var servers = []string{runner.Holdfast, runner.Previous, runner.Etcd}
 
 func trialName(c condition, v variant) string { return c.name + "." + v.name }
 
-func main() {
+// Main runs "trials failures".
+func Main() {
 	suite := runner.Suite{Command: "failures", Noun: "trial", Parallel: 2 * len(servers), Previous: true, Run: run}
 	for _, c := range conditions {
 		for _, v := range variants {

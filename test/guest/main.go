@@ -1,16 +1,16 @@
 //go:build linux
 
-// Command guest tests Holdfast on a real Linux kernel, in an emulated machine: power cuts, I/O errors, full volumes and
+// Package guest tests Holdfast on a real Linux kernel, in an emulated machine: power cuts, I/O errors, full volumes and
 // the Debian package under systemd. README.md describes the parts.
 //
-//	go run ./test/guest                   all parts
-//	go run ./test/guest -run '^load/xfs'  one part, and its control
+//	go run ./test/trials guest                   all parts
+//	go run ./test/trials guest -run '^load/xfs'  one part, and its control
 //
 // The exit code is 1 if a part fails, and 2 for a wrong flag or if the guest can't be prepared.
 //
 // debian.go prepares the guest's kernel and system, programs.go builds the programs under test, and machine.go boots the
-// guest. A static build of this same command runs in the guest; see package agent.
-package main
+// guest. The command in inside runs in the guest; see package agent.
+package guest
 
 import (
 	"context"
@@ -38,11 +38,8 @@ type options struct {
 	given map[string]*string // the files that flags provide, by their names in the guest
 }
 
-func main() {
-	if agent.InGuest() {
-		agent.Main()
-		return
-	}
+// Main runs "trials guest".
+func Main() {
 	passed := false
 	o, err := parseFlags()
 	if err == nil {

@@ -1,6 +1,6 @@
 //go:build linux
 
-package main
+package guest
 
 import (
 	"context"
@@ -45,10 +45,10 @@ func providePrograms(ctx context.Context, root, scratch, dir string, o options) 
 	return nil
 }
 
-// buildAgent builds this command without a C library, which the initial file system lacks.
+// buildAgent builds the guest's command without a C library, which the initial file system lacks.
 func buildAgent(ctx context.Context, root, dir string) (string, error) {
 	path := filepath.Join(dir, agent.Self)
-	_, err := execute(ctx, root, "env", "CGO_ENABLED=0", "go", "build", "-ldflags=-s -w", "-o", path, "./test/guest")
+	_, err := execute(ctx, root, "env", "CGO_ENABLED=0", "go", "build", "-ldflags=-s -w", "-o", path, "./test/guest/inside")
 	return path, err
 }
 

@@ -214,21 +214,21 @@ var (
 	// The results of these events don't depend on when a member stops, but leases must be renewed in time.
 	applications = step{
 		name: "applications", about: "client libraries through three events",
-		command: "{GO} run ./test/applications -v -run '^(enable-auth|bulk-load|revoke-leases)$' -libraries " + installedLibraries,
+		command: "{GO} run ./test/trials applications -v -run '^(enable-auth|bulk-load|revoke-leases)$' -libraries " + installedLibraries,
 	}
 	failures = step{
 		name: "failures", about: "every RPC without a quorum",
-		command: `{MAKE} failures FAILURES_ARGS='-run "no-quorum.(plain|password-tls)"'`,
+		command: `{MAKE} failures ARGS='-run "no-quorum.(plain|password-tls)"'`,
 		onlyIf:  fullClone, skipped: "this clone lacks the previous release",
 	}
 	sickMembers = step{
 		name: "sick-members", about: "clients of a cluster with one full disk",
-		command: "{MAKE} sick-members SICK_ARGS='-sample -server holdfast -run full-disk-past'",
+		command: "{MAKE} sick-members ARGS='-sample -server holdfast -run full-disk-past'",
 		onlyIf:  linux, skipped: "it needs Linux",
 	}
 	scripts = step{
 		name: "scripts", about: "a sample of the released manual's commands in scripts",
-		command: "{MAKE} scripts SCRIPTS_ARGS=-sample",
+		command: "{MAKE} scripts ARGS=-sample",
 		onlyIf:  linux + " && " + fullClone, skipped: "it needs Linux and a clone with the last release",
 	}
 )

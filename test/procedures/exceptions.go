@@ -1,4 +1,4 @@
-package main
+package procedures
 
 // exception is a case in which Holdfast may refuse service although etcd serves. The manual has the same table.
 type exception struct {

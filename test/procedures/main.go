@@ -1,15 +1,15 @@
-// Command procedures runs operators' procedures on real clusters of Holdfast and of etcd, and fails if Holdfast doesn't
+// Package procedures runs operators' procedures on real clusters of Holdfast and of etcd, and fails if Holdfast doesn't
 // serve where etcd does. It needs Linux, but no privileges.
 //
-//	go run ./test/procedures                      all procedures on both servers, as a table
-//	go run ./test/procedures -run restore -v      some procedures, with the log lines of failed members
-//	go run ./test/procedures -server holdfast -holdfast bin/holdfast
-//	go run ./test/procedures -o json
+//	go run ./test/trials procedures                      all procedures on both servers, as a table
+//	go run ./test/trials procedures -run restore -v      some procedures, with the log lines of failed members
+//	go run ./test/trials procedures -server holdfast -holdfast bin/holdfast
+//	go run ./test/trials procedures -o json
 //
 // In reading order: procedure.go defines a procedure. The procedures are in network.go, addresses.go, tls.go,
 // membership.go, replacements.go, restarts.go, disks.go and restores.go. Package runner has their steps, and decides which
 // members serve. result.go compares the servers, and exceptions.go lists the permitted refusals.
-package main
+package procedures
 
 import (
 	"context"
@@ -21,7 +21,8 @@ import (
 // refusalPatience replaces a trial's patience while Holdfast is expected to refuse.
 const refusalPatience = 12 * time.Second
 
-func main() {
+// Main runs "trials procedures".
+func Main() {
 	suite := runner.Suite{Command: "procedures", Noun: "procedure", Parallel: 6, EtcdTools: true, Run: run}
 	for _, p := range procedures {
 		suite.Names = append(suite.Names, p.name)

@@ -1,4 +1,4 @@
-package main
+package scripts
 
 // difference permits the current build to differ from the last release. The reason must say why the old result was
 // wrong, or why an addition is harmless. That a change is documented is no reason.

@@ -1,16 +1,16 @@
-// Command scripts checks that users' scripts keep working. It runs command lines with the current build and with the
+// Package scripts checks that users' scripts keep working. It runs command lines with the current build and with the
 // last release, and fails at any difference that differences.go doesn't list. It needs Linux, bash and the
 // repository's history.
 //
 //	make scripts
-//	make scripts SCRIPTS_ARGS='-run "^auth/.*/holdfast get" -v'
+//	make scripts ARGS='-run "^auth/.*/holdfast get" -v'
 //
 // A case is named STATE/CONTEXT/COMMAND. README.md describes the cases and the comparison.
 //
 // manual.go reads the commands from the released manual, and redirect.go confines them to the trial. commands.go,
 // contexts.go and cluster.go have the three dimensions, which cases.go combines. execute.go runs a case, store.go
 // reads and resets the store, and observation.go makes the results comparable.
-package main
+package scripts
 
 import (
 	"context"
@@ -28,14 +28,18 @@ import (
 	"github.com/holdfast-db/holdfast/test/runner"
 )
 
+// The flags that runner doesn't have.
 var (
-	all    = flag.Bool("all", false, "run every command in every context and state")
-	sample = flag.Bool("sample", false, "run only the sample of make test-full")
+	all, sample bool
 	// On a busy machine, an election or a slow disk can change the output of any binary.
-	rounds = flag.Uint("rounds", 3, "number of times that a case must differ, each time on new clusters")
+	rounds uint
 )
 
-func main() {
+// Main runs "trials scripts".
+func Main() {
+	flag.BoolVar(&all, "all", false, "run every command in every context and state")
+	flag.BoolVar(&sample, "sample", false, "run only the sample of make test-full")
+	flag.UintVar(&rounds, "rounds", 3, "number of times that a case must differ, each time on new clusters")
 	commands, err := releasedCommands()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "scripts:", err)
@@ -59,10 +63,10 @@ func selected(o runner.Options, c testCase) bool {
 	switch {
 	case !o.Selects(c.name(), runner.Holdfast):
 		return false
-	case *sample:
+	case sample:
 		return slices.Contains(sampleCases, c.name())
 	default:
-		return *all || c.covering
+		return all || c.covering
 	}
 }
 
@@ -75,7 +79,7 @@ type report struct {
 
 func run(ctx context.Context, o runner.Options, cases []testCase) error {
 	r := report{Cases: len(cases), Failed: map[string][]string{}, Unsteady: map[string][]string{}}
-	for round := uint(1); round <= max(*rounds, 1); round++ {
+	for round := uint(1); round <= max(rounds, 1); round++ {
 		results, err := observeAll(ctx, o, cases)
 		if err != nil {
 			return err
@@ -84,7 +88,7 @@ func run(ctx context.Context, o runner.Options, cases []testCase) error {
 		if len(cases) == 0 {
 			return o.Print(r, r.write)
 		}
-		fmt.Fprintf(os.Stderr, "round %d of %d: %d cases differ\n", round, *rounds, len(cases))
+		fmt.Fprintf(os.Stderr, "round %d of %d: %d cases differ\n", round, rounds, len(cases))
 	}
 	return errors.Join(o.Print(r, r.write), errors.New("scripts would notice these differences: fix them, or list them in differences.go"))
 }

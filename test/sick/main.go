@@ -1,9 +1,9 @@
-// Command sick checks that a sick member costs clients no more than a dead one. It puts one follower of a real cluster
+// Package sick checks that a sick member costs clients no more than a dead one. It puts one follower of a real cluster
 // in a lasting state, while clients connect in every way at once. The oracle is a trial in which that follower is killed.
 // README.md has the method and the results. The program needs Linux and a JDK with Maven, and for
 // etcd also strace and prlimit.
 //
-//	make sick-members SICK_ARGS='-run full-disk -server holdfast -v'
+//	make sick-members ARGS='-run full-disk -server holdfast -v'
 //
 // The run fails if a way of connecting has more failed requests, lost leases or silent watches than with a killed member,
 // unless an exception lists those symptoms. It also fails if /readyz or the gRPC health service has the wrong result.
@@ -12,7 +12,7 @@
 // In reading order: states.go and ways.go are the two axes of the table, and trial.go runs one state. client.go defines
 // the clients' work, and has Go's client; jetcd's is in testdata. balancer.go is the load balancer. result.go judges and
 // prints the results, and exceptions.go lists the cells that may be worse.
-package main
+package sick
 
 import (
 	"context"
@@ -25,10 +25,13 @@ import (
 	"github.com/holdfast-db/holdfast/test/runner"
 )
 
-var sample = flag.Bool("sample", false, "omit jetcd, and observe for 3 s, which is too short for a lease to expire")
+// sample is the flag -sample.
+var sample bool
 
-func main() {
-	suite := runner.Suite{Command: "sick", Noun: "state", Parallel: 2, Run: run}
+// Main runs "trials sick-members".
+func Main() {
+	flag.BoolVar(&sample, "sample", false, "omit jetcd, and observe for 3 s, which is too short for a lease to expire")
+	suite := runner.Suite{Command: "sick-members", Noun: "state", Parallel: 2, Run: run}
 	for _, s := range states {
 		suite.Names = append(suite.Names, s.name)
 	}
@@ -37,7 +40,7 @@ func main() {
 
 func run(ctx context.Context, o runner.Options) (err error) {
 	p := plan{ways: ways, observation: leaseTTL + 2*time.Second}
-	if *sample {
+	if sample {
 		p = plan{ways: slices.DeleteFunc(slices.Clone(ways), func(w way) bool { return w.jetcd }), observation: 3 * time.Second}
 	} else if p.jetcdDir, err = installJetcd(ctx); err != nil {
 		return err
