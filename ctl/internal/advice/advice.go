@@ -56,6 +56,7 @@ var ByCode = map[reason.Code]string{
 	reason.PeersUnreachable: "start the other members; if they are running, check that this member can reach their peer URLs" +
 		"\nif no member is at its listed peer URL any more: move one back, or see holdfast recover --help",
 	reason.AwaitingFounders: reason.StartFounders,
+	reason.FoundersDiffer:   reason.AlignFounders,
 	reason.PeersWaiting:     startOrRecover,
 	reason.PeerTLS:          "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
 	reason.OtherCluster: "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + SetAside + "\n" + finishRestore +

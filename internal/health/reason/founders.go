@@ -5,3 +5,7 @@ const StartFounders = "start the missing members; if they are running, check tha
 	"and that each has --initial-cluster-state=new and an empty data directory. " +
 	"If this member had data, stop it and mount its volume. " +
 	"To found a new cluster without the missing members, stop all others, and start them with a shorter --initial-cluster"
+
+// AlignFounders is the next step for [FoundersDiffer].
+const AlignFounders = "correct the named setting on the member where it is wrong, and restart that member with the same data directory. " +
+	"All founders need the same --initial-cluster and --initial-cluster-token, and --initial-cluster-state=new"

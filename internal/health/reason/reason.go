@@ -43,6 +43,8 @@ const (
 	NoLeader Code = "no-leader"
 	// AwaitingFounders: the member belongs to a new cluster, and some member of that cluster isn't connected.
 	AwaitingFounders Code = "awaiting-founders"
+	// FoundersDiffer: the member has no data, and one of its --initial-cluster settings differs from a peer's.
+	FoundersDiffer Code = "founders-differ"
 	// AwaitingLeader: a new member has not heard from the leader yet.
 	AwaitingLeader Code = "awaiting-leader"
 	// PeersUnreachable: the member has no leader and reaches no peer.
@@ -106,7 +108,7 @@ const (
 var (
 	problems = []Code{
 		Repairing, Rejoining, StateDiverged, NoRoomToRejoin, OtherLineage, HistoryConflict, Superseded, SwappedDisk,
-		Starting, CatchingUp, Joining, NoLeader, AwaitingFounders, AwaitingLeader, PeersUnreachable, PeersWaiting, PeerTLS, OtherCluster,
+		Starting, CatchingUp, Joining, NoLeader, AwaitingFounders, FoundersDiffer, AwaitingLeader, PeersUnreachable, PeersWaiting, PeerTLS, OtherCluster,
 		Refused, DiskStalled, DiskFull, MemoryFull, DataDirRemoved, AlarmNoSpace, AlarmCorrupt, AlarmConflict,
 	}
 	warnings = []Code{

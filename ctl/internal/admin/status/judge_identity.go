@@ -15,6 +15,11 @@ func (r *Row) foreignTo(other Row) bool {
 	return conn.Differ(r.Cluster, other.Cluster) || conn.Differ(r.Lineage, other.Lineage)
 }
 
+// separatedFrom is like foreignTo, but false for two members without data, whose settings merely differ.
+func (r *Row) separatedFrom(other Row) bool {
+	return r.foreignTo(other) && !(r.emptyLog && other.emptyLog)
+}
+
 // splitFrom reports whether two endpoints accept writes independently of each other.
 func (r *Row) splitFrom(other Row) bool {
 	return r.LeaderID != "" && other.LeaderID != "" && r.foreignTo(other) || r.confirmed && other.confirmed && r.LeaderID != other.LeaderID
@@ -32,11 +37,14 @@ func (r *Row) judgeIdentity(rows []Row) bool {
 	if Answered(*r) {
 		stopped = "leaderless"
 	}
-	switch foreign := slices.IndexFunc(rows, r.foreignTo); {
+	switch foreign := slices.IndexFunc(rows, r.separatedFrom); {
 	case slices.ContainsFunc(rows, r.splitFrom):
 		r.set("split", reason.Condition{Code: reason.SplitBrain, Text: describeSplit(rows)})
 	case r.setIf("swapped", reason.SwappedDisk):
 	case r.setIf(stopped, reason.OtherLineage, reason.HistoryConflict, reason.Superseded):
+	case r.setIf(stopped, reason.FoundersDiffer):
+	case r.Has(reason.AwaitingFounders): // the member has no data that could differ from another member's
+		return false
 	case foreign >= 0 && r.LeaderID == "":
 		other, code := &rows[foreign], reason.OtherLineage
 		if conn.Differ(r.Cluster, other.Cluster) {

@@ -88,6 +88,31 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+// Founders with different settings have different cluster IDs, but no data that could be lost.
+func TestFoundersAreNotToldToRecover(t *testing.T) {
+	waiting := func(cluster string, index uint64, code reason.Code) Row {
+		r := Row{Endpoint: "http://" + cluster, Role: UnreachableRole, Problem: conn.ErrSilent}
+		r.addReport(&reason.Report{Member: "1", Cluster: cluster, Index: index, Conditions: []reason.Condition{{Code: code, Text: "why"}}})
+		return r
+	}
+	for _, c := range []struct {
+		own, want  reason.Code
+		otherIndex uint64
+	}{
+		{reason.FoundersDiffer, reason.FoundersDiffer, 0},
+		{reason.FoundersDiffer, reason.FoundersDiffer, 9},
+		{reason.AwaitingFounders, reason.AwaitingFounders, 9},
+		{reason.PeerTLS, reason.PeerTLS, 0},
+		{reason.PeerTLS, reason.OtherCluster, 9},
+	} {
+		rows := []Row{waiting("a", 0, c.own), waiting("b", c.otherIndex, reason.PeerTLS)}
+		judge(rows)
+		if got := rows[0]; got.Reason != c.want || strings.Contains(got.Next, "holdfast recover") != (c.want == reason.OtherCluster) {
+			t.Errorf("%+v: %s, %q", c, got.Reason, got.Next)
+		}
+	}
+}
+
 // A majority that responds can't change the membership unless it has a working leader.
 func TestNoMembershipAdviceWithoutQuorum(t *testing.T) {
 	diverged := &conn.WaitingError{Address: "a", Reason: "[state-diverged] the state differs"}

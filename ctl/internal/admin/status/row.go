@@ -74,6 +74,7 @@ type Row struct {
 	readErr    error         // why a linearizable read failed although the member has a leader
 
 	// These fields come from the report.
+	emptyLog     bool   // the member knows of no committed entry
 	usedBytes    *int64 // nil unless the member is serving
 	settings     map[string]string
 	measurements []reason.Measurement
@@ -162,6 +163,7 @@ func (r *Row) addReport(report *reason.Report) {
 	}
 	r.Reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
 	r.Release, r.OpenPeerURLs = report.Release, report.OpenPeerURLs
+	r.emptyLog = !report.Serving && report.Index == 0 && report.Lineage == ""
 	r.settings, r.measurements = report.Settings, report.Measurements
 	r.Connections, r.LeaderPriority = report.Connections, report.LeaderPriority
 	r.Certificates, r.LeaderChange, r.Pause = report.Certificates, report.LeaderChange, report.Pause
