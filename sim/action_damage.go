@@ -64,7 +64,7 @@ var pScattered = param{
 // damageable finds the member whose disk an action damages.
 func (w *World) damageable(a *Action) *Node {
 	n := w.target(a.Who)
-	if n == nil || n.removed || n.broken || n.life == 0 {
+	if n == nil || n.removed || n.broken || n.epoch == 0 {
 		return nil
 	}
 	return n

@@ -77,9 +77,9 @@ func doHangSync(w *World, a *Action) bool {
 		return false
 	}
 	n.disk.hang = true
-	life := n.life
+	epoch := n.epoch
 	w.faults.undoAfter(a.For, func() {
-		if n.life != life {
+		if n.epoch != epoch {
 			return
 		}
 		n.disk.hang = false

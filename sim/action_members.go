@@ -171,7 +171,7 @@ func (w *World) memberChange(a *Action) (m replica.MemberChange, ok bool) {
 		}, w.newMachine(id)
 	}
 	n := w.target(a.Peer)
-	if n == nil || n.life == 0 {
+	if n == nil || n.epoch == 0 {
 		return m, false
 	}
 	m.ID = n.id
@@ -192,7 +192,7 @@ func (w *World) newMachine(id raft.NodeID) bool {
 	if id == 0 || id > maxMembers {
 		return false
 	}
-	if n := w.node(id); n != nil && n.life > 0 {
+	if n := w.node(id); n != nil && n.epoch > 0 {
 		return false
 	}
 	for len(w.nodes) < int(id) {
@@ -268,7 +268,7 @@ func (n *Node) returns(address string) {
 
 // leftADisk reports whether n is a removed, stopped member with an intact disk.
 func (n *Node) leftADisk() bool {
-	if n == nil || !n.removed || n.abandoned || n.up || n.damage.present || n.life == 0 {
+	if n == nil || !n.removed || n.abandoned || n.up || n.damage.present || n.epoch == 0 {
 		return false
 	}
 	_, listed := n.w.oracle.config.Find(n.id)
@@ -294,7 +294,7 @@ var aloneVerbs = []verb{
 // cluster would legitimately lose writes, but the checks assume a single committed log.
 func doStandAlone(w *World, a *Action) bool {
 	n := w.target(a.Who)
-	if n == nil || n.life == 0 || n.force == forceAsked || !w.survives(n) {
+	if n == nil || n.epoch == 0 || n.force == forceAsked || !w.survives(n) {
 		return false
 	}
 	if n.forcedURL != "" && (w.plan.bySite || n.recordedAsSoleVoter()) {
@@ -302,7 +302,7 @@ func doStandAlone(w *World, a *Action) bool {
 	}
 	w.changeAskedAt = w.now
 	for _, o := range w.nodes {
-		if o != n && o.life > 0 {
+		if o != n && o.epoch > 0 {
 			o.removed, o.abandoned = true, true
 			o.kill()
 		}

@@ -258,7 +258,7 @@ func (ck *nodeChecker) noteAnswer(m *raft.Message, to raft.NodeID, frame []byte)
 	a := &ck.answered[to]
 	switch m.Type {
 	case raft.AppendEntriesReply, raft.HeartbeatReply:
-		if ck.forgetful() {
+		if ck.hasLostState() {
 			ck.judgeResponse(m, n.w.node(to))
 		}
 		if m.Term > a.term {

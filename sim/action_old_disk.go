@@ -82,14 +82,14 @@ type oldDisk struct {
 // findWitnesses compares the first process on a copy with each peer's high-water mark for the member.
 func (ck *nodeChecker) findWitnesses() {
 	n := ck.n
-	life := raftOf(n.rep).Epoch()
-	n.damage.oldDisk.nonce = life.Nonce
+	epoch := raftOf(n.rep).Epoch()
+	n.damage.oldDisk.nonce = epoch.Nonce
 	proves := func(p wal.HighWaterMark) bool {
 		return p.ID == n.id && p.Incarnation == n.incarnation &&
-			(p.Boot >= life.Boot || later(raft.EntryID{Term: p.Term, Index: p.Match}, raft.EntryID{Term: life.Term, Index: life.Last}))
+			(p.Boot >= epoch.Boot || later(raft.EntryID{Term: p.Term, Index: p.Match}, raft.EntryID{Term: epoch.Term, Index: epoch.Last}))
 	}
 	for _, o := range n.w.nodes {
-		if o == n || o.life == 0 || o.removed {
+		if o == n || o.epoch == 0 || o.removed {
 			continue
 		}
 		if _, report, ok := o.proven(); ok && slices.ContainsFunc(report.Super.Peers, proves) {
@@ -101,7 +101,7 @@ func (ck *nodeChecker) findWitnesses() {
 // checkIgnoresOld checks that a witness drops the Announce message of the process on the reverted disk (property S1).
 func (ck *nodeChecker) checkIgnoresOld(batch []replica.Event, trace []raft.Event) {
 	n := ck.n
-	if !n.w.restored || n.damage.ever || ck.disowned == n.life {
+	if !n.w.restored || n.damage.ever || ck.disowned == n.epoch {
 		return
 	}
 	for _, ev := range batch {
@@ -129,10 +129,10 @@ func (ck *nodeChecker) checkDisowned(events []raft.Event) {
 		if ev.Kind != raft.EventDisowned {
 			continue
 		}
-		if ck.disowned == n.life {
+		if ck.disowned == n.epoch {
 			n.w.unsafe("S1 an old disk is found", uint8(n.id), "n%d is told again, by n%d, that it has lost state, so it is still handling messages", n.id, ev.Peer)
 		}
-		ck.disowned = n.life
+		ck.disowned = n.epoch
 	}
 }
 

@@ -38,7 +38,7 @@ func doKill(w *World, a *Action) bool {
 func doCrash(w *World, a *Action) bool {
 	n := w.target(a.Who)
 	switch {
-	case n == nil || n.life == 0 || n.removed:
+	case n == nil || n.epoch == 0 || n.removed:
 		return false
 	case a.Word == "":
 		n.powerLoss()
@@ -89,7 +89,7 @@ func doStart(w *World, a *Action) bool {
 		n.returns(n.at.own)
 		return true
 	}
-	if n == nil || n.up || n.removed || n.broken || n.life == 0 && !n.joinsLate() {
+	if n == nil || n.up || n.removed || n.broken || n.epoch == 0 && !n.joinsLate() {
 		return false
 	}
 	n.kill() // a process that waits for its peers
@@ -280,9 +280,9 @@ func (n *Node) killAtDisk(where string) {
 	}
 	restart := max(a.For, 1)
 	w.faults.restartAfter(n, restart)
-	life := n.life
+	epoch := n.epoch
 	w.at(restart+a.Micros, eventCrash, uint8(n.id), func() {
-		if !n.up || n.life != life+1 || w.phase > PhaseChaos {
+		if !n.up || n.epoch != epoch+1 || w.phase > PhaseChaos {
 			return
 		}
 		w.trace.line(w.now, eventCrash, uint8(n.id), "power lost after recovery")

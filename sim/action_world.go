@@ -38,7 +38,7 @@ func doHeal(w *World, _ *Action) bool {
 		n.restartIfDamaged()
 		n.finishMove()
 		n.stopToVouch()
-		if !n.up && !n.removed && !n.broken && n.life > 0 {
+		if !n.up && !n.removed && !n.broken && n.epoch > 0 {
 			n.start()
 		}
 	}

@@ -98,8 +98,8 @@ func (c *client) checkSession(o *op) {
 	if o.revision == 0 {
 		return // responses about leases have no revision
 	}
-	if c.heardNode != o.node || c.heardEpoch != o.life {
-		c.heard, c.heardNode, c.heardEpoch = 0, o.node, o.life
+	if c.heardNode != o.node || c.heardEpoch != o.epoch {
+		c.heard, c.heardNode, c.heardEpoch = 0, o.node, o.epoch
 	}
 	if o.revision < c.heard {
 		c.w.unsafe("C1 a connection never goes back", uint8(o.node.id), "%s returns revision %d after revision %d on the same connection", o.text(), o.revision, c.heard)
@@ -128,7 +128,7 @@ func (w *World) checkRefusals() {
 // openRequest is a client request that a member has accepted but not yet responded to.
 type openRequest struct {
 	op    *op
-	life  uint64
+	epoch uint64
 	ticks int64 // nodeChecker.commonTicks when the member accepted the request
 }
 
@@ -143,7 +143,7 @@ func (ck *nodeChecker) noteTick(id replica.ActorID) {
 
 // expectAnswer records that the member has accepted a request and owes a response.
 func (ck *nodeChecker) expectAnswer(o *op) {
-	ck.open = append(ck.open, openRequest{op: o, life: ck.n.life, ticks: ck.commonTicks})
+	ck.open = append(ck.open, openRequest{op: o, epoch: ck.n.epoch, ticks: ck.commonTicks})
 }
 
 // checkAnswered checks that a running member responds to every request, at the latest when the request times out
@@ -155,7 +155,7 @@ func (ck *nodeChecker) checkAnswered() {
 	limit := int64(3*n.w.plan.Replica.RequestTimeoutTicks + 4*n.w.plan.Raft.ElectionTicks)
 	for len(ck.open) > 0 {
 		r := &ck.open[0]
-		if r.life == n.life && r.op.serverAnswer == AnswerPending {
+		if r.epoch == n.epoch && r.op.serverAnswer == AnswerPending {
 			waited := ck.commonTicks - r.ticks
 			if waited > limit {
 				n.w.unsafe("R11 every request is answered", uint8(n.id), "%s has no response after %d ticks", r.op.text(), waited)

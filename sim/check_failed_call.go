@@ -150,7 +150,7 @@ func (task diskTask) classify(calls []failcall.Call) (classes [][]int) {
 func (ck *nodeChecker) tryStart(fs *failcall.Disk) (any, error) {
 	var names nameRecord
 	fs.OnOp(func(op disk.Op, err error) {
-		names.note(op, err, ck.n.life)
+		names.note(op, err, ck.n.epoch)
 		ck.checkTruncated(&names, op, err)
 	})
 	if _, err := recovery.Prepare(fs, dataDir, dataDir); err != nil {

@@ -78,7 +78,7 @@ func (ck *nodeChecker) inspectBefore(op disk.Op, f *disk.Fault) {
 
 // noteOperation records a completed disk operation.
 func (ck *nodeChecker) noteOperation(op disk.Op, err error) {
-	ck.names.note(op, err, ck.n.life)
+	ck.names.note(op, err, ck.n.epoch)
 	ck.noteReaction(op, err)
 	ck.noteCopyMark(op, err)
 	ck.checkTruncated(&ck.names, op, err)
@@ -91,7 +91,7 @@ func (ck *nodeChecker) noteOperation(op disk.Op, err error) {
 
 func (ck *nodeChecker) noteStartOperation(op disk.Op) {
 	if op.Kind == disk.OpWrite {
-		ck.names.noteStep(ck.n.life)
+		ck.names.noteStep(ck.n.epoch)
 	}
 	switch {
 	case !ck.n.disk.misread:

@@ -97,7 +97,7 @@ func TestLatentFaults(t *testing.T) {
 			f, _ := writeTemporary(t, n)
 			must(t, f.SyncData())
 			must(t, n.fs.Rename("data/x.tmp", "data/x.json"))
-			n.checker.names.noteStep(n.life)
+			n.checker.names.noteStep(n.epoch)
 			must(t, n.fs.SyncDir("data"))
 			n.checker.checkStartNames()
 		}},
@@ -134,8 +134,8 @@ func TestLatentFaults(t *testing.T) {
 		}},
 		"a start that continues after a failed move of a snapshot": {"S6", func(t *testing.T, n *Node) {
 			move := disk.Op{Kind: disk.OpRename, Name: incomingDir + "/1.snap", NewName: snapDir + "/1.snap"}
-			n.checker.names.note(move, disk.ErrIO, n.life)
-			n.checker.names.note(move, nil, n.life)
+			n.checker.names.note(move, disk.ErrIO, n.epoch)
+			n.checker.names.note(move, nil, n.epoch)
 			n.checker.names.unsynced = nil
 			n.checker.checkStartNames()
 		}},

@@ -172,12 +172,12 @@ func (b *leaseBook) checkExpiryDue(l *leaseRecord) {
 	}
 	k := w.plan.Raft
 	ticks := (3*int64(k.ElectionTicks) + 2) * k.TickMicros
-	life := l.ttl*second + ticks
-	life += life/1_000_000*w.plan.DriftPPM + expirySlack
+	lifetime := l.ttl*second + ticks
+	lifetime += lifetime/1_000_000*w.plan.DriftPPM + expirySlack
 	// The limit counts from the last possible renewal, the last election (a new leader extends all leases), the
 	// start of the phase or the last slow commit, whichever is latest.
 	from := max(l.touched, w.elected.since, w.entered, w.oracle.slow)
-	if w.now > from+life {
+	if w.now > from+lifetime {
 		w.fail(Stuck, "L2 leases expire in time", 0, "lease %d of %ds expired %s after its last possible renewal", l.id, l.ttl, micros(w.now-from))
 	}
 }

@@ -230,14 +230,14 @@ func TestOldCopyFindsMovedPeers(t *testing.T) {
 	w.faults.running = true // or each update would move its member at once
 	n := w.node(3)
 	performAll(t, w, 3*second, Action{Verb: "clone", Who: byID(3)}, Action{Verb: "wipe", Who: byID(3)})
-	if !w.runUntil(w.now+20*second, func() bool { return !n.checker.forgetful() }) { // the seed's network loses a tenth of all frames
+	if !w.runUntil(w.now+20*second, func() bool { return !n.checker.hasLostState() }) { // the seed's network loses a tenth of all frames
 		t.Fatalf("n3 has not rejoined after the wipe: %s", w.clusterStatus())
 	}
 	performAll(t, w, 3*second,
 		Action{Verb: "update", Who: byID(1)}, Action{Verb: "move", Who: byID(1)},
 		Action{Verb: "update", Who: byID(2)}, Action{Verb: "move", Who: byID(2)})
 	performAll(t, w, second, Action{Verb: "restore", Who: byID(3)})
-	if !w.runUntil(w.now+20*second, func() bool { return !n.checker.forgetful() }) {
+	if !w.runUntil(w.now+20*second, func() bool { return !n.checker.hasLostState() }) {
 		t.Errorf("n3 has not rejoined: %s", w.clusterStatus())
 	}
 }

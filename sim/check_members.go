@@ -287,7 +287,7 @@ func (w *World) noteJoiners(before, next *raft.Configuration) {
 			if waiting {
 				w.count.add("joiners made voters before an earlier one")
 			}
-		case !listed && n.life == 0:
+		case !listed && n.epoch == 0:
 			w.count.add("joiners removed that never started")
 		case !listed && int(n.checker.shadow.last()) < len(w.oracle.log)*9/10:
 			w.count.add("joiners removed before they caught up")

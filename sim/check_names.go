@@ -34,9 +34,9 @@ type nameRecord struct {
 
 // nameChange is the part of an operation that a sync of dir makes durable.
 type nameChange struct {
-	op   disk.Op
-	dir  string
-	life uint64 // the process that relies on the change
+	op    disk.Op
+	dir   string
+	epoch uint64 // the process that relies on the change
 }
 
 const (
@@ -51,29 +51,29 @@ func isTemporary(name string) bool { return isOneOf(path.Ext(name), ".tmp", ".pa
 func isCopyMark(name string) bool { return strings.HasPrefix(path.Base(name), "copied-") }
 
 // reliedChanges returns the changes of names in an operation on which a member relies.
-func reliedChanges(op disk.Op, life uint64) []nameChange {
+func reliedChanges(op disk.Op, epoch uint64) []nameChange {
 	switch {
 	case op.Kind == disk.OpCreate && isCopyMark(op.Name),
 		op.Kind == disk.OpRemove && path.Ext(op.Name) == ".json": // a note that returns would repeat its step
-		return []nameChange{{op, path.Dir(op.Name), life}}
+		return []nameChange{{op, path.Dir(op.Name), epoch}}
 	case op.Kind == disk.OpRename && !isTemporary(op.NewName) && path.Dir(op.NewName) != incomingDir:
-		return []nameChange{{op, path.Dir(op.NewName), life}, {op, path.Dir(op.Name), life}}
+		return []nameChange{{op, path.Dir(op.NewName), epoch}, {op, path.Dir(op.Name), epoch}}
 	}
 	return nil
 }
 
-// note records a completed operation of the process life.
-func (r *nameRecord) note(op disk.Op, err error, life uint64) {
+// note records a completed operation of the process of the given epoch.
+func (r *nameRecord) note(op disk.Op, err error, epoch uint64) {
 	switch op.Kind {
 	case disk.OpWrite:
 		r.noteWrite(op, err)
 		if isLog(op) {
-			r.walWrittenAfterSync = r.snapshotsSyncedBy == life
+			r.walWrittenAfterSync = r.snapshotsSyncedBy == epoch
 		}
 	case disk.OpSyncDir:
-		r.noteSyncDir(op, err, life)
+		r.noteSyncDir(op, err, epoch)
 	case disk.OpCreate, disk.OpRename, disk.OpRemove:
-		r.noteChange(op, err, life)
+		r.noteChange(op, err, epoch)
 	}
 }
 
@@ -92,23 +92,23 @@ func (r *nameRecord) noteWrite(op disk.Op, err error) {
 	r.holes[op.Name] = op.Offset
 }
 
-func (r *nameRecord) noteSyncDir(op disk.Op, err error, life uint64) {
+func (r *nameRecord) noteSyncDir(op disk.Op, err error, epoch uint64) {
 	switch {
 	case err == nil:
 		covered := func(c nameChange) bool { return c.dir == op.Name && c.op.N < op.N }
 		r.unsynced = slices.DeleteFunc(r.unsynced, covered)
 		r.recycled = slices.DeleteFunc(r.recycled, covered)
 		if op.Name == snapDir {
-			r.snapshotsSyncedBy = life
+			r.snapshotsSyncedBy = epoch
 		}
 	default:
 		for i, c := range r.unsynced {
 			switch {
-			case c.life != life:
+			case c.epoch != epoch:
 			case mayGiveUp(c.op, err):
-				r.unsynced[i].life = 0
+				r.unsynced[i].epoch = 0
 			case c.dir == op.Name && movesSnapshot(c.op):
-				r.failed = append(r.failed, nameChange{op, op.Name, life})
+				r.failed = append(r.failed, nameChange{op, op.Name, epoch})
 			}
 		}
 	}
@@ -124,32 +124,32 @@ func mayGiveUp(op disk.Op, err error) bool {
 	return errors.Is(err, disk.ErrNoSpace) || op.NewName == readmissionNote
 }
 
-func (r *nameRecord) noteChange(op disk.Op, err error, life uint64) {
+func (r *nameRecord) noteChange(op disk.Op, err error, epoch uint64) {
 	same := func(c nameChange) bool { return c.op.Kind == op.Kind && c.op.Name == op.Name }
 	switch {
 	case errors.Is(err, disk.ErrIO) && !mayGiveUp(op, err):
 		r.snapshotFailed = r.snapshotFailed || strings.HasSuffix(op.Name, ".snap.tmp") && op.Kind == disk.OpRename
-		r.failed = append(r.failed, reliedChanges(op, life)...)
+		r.failed = append(r.failed, reliedChanges(op, epoch)...)
 	case errors.Is(err, disk.ErrExist): // the process takes over the file of an earlier process
 		if i := slices.IndexFunc(r.unsynced, same); i >= 0 {
-			r.unsynced[i].life = life
+			r.unsynced[i].epoch = epoch
 		}
 	case err == nil:
 		if !movesSnapshot(op) {
 			r.failed = slices.DeleteFunc(r.failed, same)
 		}
-		r.unsynced = append(r.unsynced, reliedChanges(op, life)...)
+		r.unsynced = append(r.unsynced, reliedChanges(op, epoch)...)
 		delete(r.holes, op.Name)
 		if isLog(op) && path.Ext(op.NewName) == ".spare" {
-			r.recycled = append(r.recycled, nameChange{op, path.Dir(op.NewName), life})
+			r.recycled = append(r.recycled, nameChange{op, path.Dir(op.NewName), epoch})
 		}
 	}
 }
 
-// noteStep records that the start of the process life writes to a file or contacts a peer. Such a step may depend on
+// noteStep records that the start of the process of the given epoch writes to a file or contacts a peer. Such a step may depend on
 // each earlier step, because a start is sequential.
-func (r *nameRecord) noteStep(life uint64) {
-	if i := slices.IndexFunc(r.unsynced, func(c nameChange) bool { return c.life == life }); i >= 0 {
+func (r *nameRecord) noteStep(epoch uint64) {
+	if i := slices.IndexFunc(r.unsynced, func(c nameChange) bool { return c.epoch == epoch }); i >= 0 {
 		r.overtaken = r.unsynced[i]
 	}
 }
@@ -196,12 +196,12 @@ func (c nameChange) String() string {
 func (ck *nodeChecker) checkStartNames() {
 	n := ck.n
 	r := &ck.names
-	r.noteStep(n.life)
-	if r.overtaken.life == n.life {
+	r.noteStep(n.epoch)
+	if r.overtaken.epoch == n.epoch {
 		ck.latent(checkNames, "the start has continued and succeeded, but %v", r.overtaken)
 	}
 	for _, c := range r.failed {
-		if c.life == n.life {
+		if c.epoch == n.epoch {
 			ck.latent(checkNames, "the start has succeeded, but operation %v has failed", c.op)
 		}
 	}
@@ -219,7 +219,7 @@ func (ck *nodeChecker) checkSnapshotsSynced() {
 	switch {
 	case slices.ContainsFunc(recovered.Damage, covered) && !ck.names.walWrittenAfterSync:
 		ck.latent(checkNames, "the start has replaced damaged entries with a snapshot before it synced %s", snapDir)
-	case recovered.First <= 1 || ck.names.snapshotsSyncedBy == n.life:
+	case recovered.First <= 1 || ck.names.snapshotsSyncedBy == n.epoch:
 	case n.disk.errors == 0:
 		ck.latent(checkNames, "the start has succeeded without a sync of %s, although the WAL depends on a snapshot", snapDir)
 	case slices.ContainsFunc(ck.names.unsynced, func(c nameChange) bool { return c.op.NewName == needed }):

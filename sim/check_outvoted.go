@@ -23,13 +23,13 @@ func (ck *nodeChecker) checkCondemned(orders []replica.SnapshotOrder) {
 		n.w.unsafe(checkWithholds, uint8(n.id), "the outvoted member sends snapshot %v to n%v", orders[0].Last, orders[0].To)
 	}
 	isVerdict := func(ev replica.Event) bool { _, is := ev.(replica.DivergedEvent); return is }
-	if ck.outvotedAt > 0 && slices.ContainsFunc(n.actors[replica.ToCore].events, isVerdict) {
+	if ck.divergedAt > 0 && slices.ContainsFunc(n.actors[replica.ToCore].events, isVerdict) {
 		ck.condemned = true
 		ck.checkRefuses()
 	}
 }
 
-// checkRefuses offers each kind of request to an outvoted member, which must refuse it at once. The simulator's clients
+// checkRefuses offers each kind of request to a diverged member, which must refuse it at once. The simulator's clients
 // avoid a corrupt member. The requests bypass the actors' queues, so that a refusal doesn't change the run.
 func (ck *nodeChecker) checkRefuses() {
 	n := ck.n
@@ -67,7 +67,7 @@ func (ck *nodeChecker) checkWatchWithheld() {
 	}
 }
 
-// checkFenced checks that a member that exits as outvoted can't start from its disk again, even after a power loss.
+// checkFenced checks that a member that exits as diverged can't start from its disk again, even after a power loss.
 func (ck *nodeChecker) checkFenced(exit error) {
 	n := ck.n
 	lostWrite := slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost })

@@ -25,7 +25,7 @@ expect count members-stopped-for-a-wrong-state >= 1 within 30s
 	}
 }
 
-// The start of an outvoted member fails to sync the superblock, and later reads make the disk look different. The
+// The start of a diverged member fails to sync the superblock, and later reads make the disk look different. The
 // process must exit instead of opening the WAL again (S3).
 func TestFailedSyncEndsAnOutvotedStart(t *testing.T) {
 	for _, reads := range []int{16, 20, 24} {

@@ -36,11 +36,11 @@ func (w *World) awaitRelays() {
 func (w *World) following() (list []process) {
 	leader := w.leader()
 	for _, n := range w.survivors() {
-		if leader == nil || !n.up || n.checker.forgetful() {
+		if leader == nil || !n.up || n.checker.hasLostState() {
 			continue
 		}
 		if term, _ := raftOf(n.rep).TermAt(n.last.commit); term == leader.last.term && n.configAt == leader.configAt {
-			list = append(list, process{n, n.life})
+			list = append(list, process{n, n.epoch})
 		}
 	}
 	return list
@@ -55,7 +55,7 @@ func (w *World) checkPaths(following []process, what string, watch func()) {
 		before[p.n.id] = p.n.last.commit
 	}
 	watch()
-	following = slices.DeleteFunc(following, func(p process) bool { return p.n.life != p.life || !slices.Contains(w.survivors(), p.n) })
+	following = slices.DeleteFunc(following, func(p process) bool { return p.n.epoch != p.epoch || !slices.Contains(w.survivors(), p.n) })
 	if !w.plan.relay || w.elected.newest != term || !slices.ContainsFunc(following, func(p process) bool { return p.n == leader }) {
 		return
 	}

@@ -518,7 +518,7 @@ func (ck *nodeChecker) termOfLeaderHeard(batch []replica.Event) raft.Term {
 		if m == nil || m.To != n.id || m.Term != node.Term() || n.w.elected.leaders[m.Term] != m.From {
 			continue
 		}
-		if n.w.node(m.From).checker.forgetful() {
+		if n.w.node(m.From).checker.hasLostState() {
 			continue // the candidate rightly ignores a leader whose disk it knows to be reverted
 		}
 		if (m.Type == raft.AppendEntries || m.Type == raft.Heartbeat) && !senderRestarted(m, node, batch) && !ck.heardOfCommitAfter(m.Term) {
@@ -590,7 +590,7 @@ func (ck *nodeChecker) checkPromoted(next *raft.Configuration) {
 			continue
 		}
 		o := n.w.node(m.ID)
-		if has := o.checker.shadow.last(); has < mine-mine/promotionLag && !o.checker.forgetful() { // the leader may not know yet that the learner lost its disk
+		if has := o.checker.shadow.last(); has < mine-mine/promotionLag && !o.checker.hasLostState() { // the leader may not know yet that the learner lost its disk
 			n.w.unsafe("R9 only caught-up learners are promoted", uint8(n.id), "n%d is promoted with last index %d; the leader's is %d", m.ID, has, mine)
 		}
 	}

@@ -165,7 +165,7 @@ type client struct {
 
 // flowAt returns the client's flow at a member's current process.
 func (c *client) flowAt(n *Node) *replica.Flow {
-	p := process{n, n.life}
+	p := process{n, n.epoch}
 	if c.flows == nil {
 		c.flows = map[process]*replica.Flow{}
 	}
@@ -210,7 +210,7 @@ func (c *client) send(o *op) {
 	c.seq++
 	o.client, o.seq, o.call, o.floor = c.id, c.seq, w.now, w.load.revisionSeen
 	o.node = w.node(c.node)
-	o.life = o.node.life
+	o.epoch = o.node.epoch
 	c.busy = o
 	w.load.ops = append(w.load.ops, o)
 	w.count.add(CountOps)
@@ -249,7 +249,7 @@ func (c *client) arrive(o *op) {
 	if !n.reachable() {
 		return // lost in a partition
 	}
-	o.life, o.arrived = n.life, c.w.now
+	o.epoch, o.arrived = n.epoch, c.w.now
 	o.caller = n.caller(c.user)
 	r := &replica.Request{Done: func(rep replica.Reply) { c.replied(o, rep) }, Lease: o.lease, Caller: o.caller, Flow: c.flowAt(n)}
 	o.request = r

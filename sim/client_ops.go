@@ -74,7 +74,7 @@ type op struct {
 	client    int
 	seq       int
 	node      *Node
-	life      uint64
+	epoch     uint64
 	call, ret int64 // µs
 	// arrived and responded are the times at the member, as in FilmedAsk.
 	arrived, responded int64

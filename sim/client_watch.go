@@ -108,7 +108,7 @@ func (s *watchStream) open() {
 	if s.story != nil && s.story.on != nil {
 		n, s.story.on = s.story.on, nil
 	}
-	if !n.up || !n.reachable() || n.checker.condemned { // the server of an outvoted member accepts no stream
+	if !n.up || !n.reachable() || n.checker.condemned { // the server of a diverged member accepts no stream
 		s.reconnect(100 * millisecond)
 		return
 	}

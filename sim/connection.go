@@ -11,7 +11,7 @@ import (
 // connection is the result of a process's last dial of a peer. This file takes the place of
 // transport/tcp: it carries Hellos, and the two monitors decide.
 type connection struct {
-	life    uint64 // of the peer's process that was dialled; 0: none
+	epoch   uint64 // of the peer's process that was dialled; 0: none
 	refused bool
 	// scheduled: a dial that notifies the core is about to follow.
 	scheduled bool
@@ -28,7 +28,7 @@ func (n *Node) connected(peer *Node) bool {
 		return true // the frame may still meet the next process
 	}
 	c := &n.monitor.connections[peer.id]
-	if c.life != peer.life {
+	if c.epoch != peer.epoch {
 		n.dial(peer)
 	}
 	return !c.refused
@@ -42,7 +42,7 @@ func (n *Node) dial(peer *Node) {
 	}
 	accepted, refusal := n.handshake(peer)
 	c := &n.monitor.connections[peer.id]
-	c.life, c.refused = peer.life, !accepted
+	c.epoch, c.refused = peer.epoch, !accepted
 	n.post(n.monitor.Dialled(n.self(), peer.id, refusal))
 	switch {
 	case !accepted:
@@ -133,8 +133,8 @@ func (n *Node) redial() {
 			}
 		case n.canDial(peer) && (listed || !stateOf(n.rep).Removed(uint64(peer.id))):
 			n.dial(peer)
-		case c.life != 0:
-			c.life, c.refused = 0, false
+		case c.epoch != 0:
+			c.epoch, c.refused = 0, false
 			n.post(n.monitor.Dialled(n.self(), peer.id, nil))
 			n.enqueue(replica.PeerUnreachableEvent{Peer: peer.id})
 		case !listed && peer.up && peer.hasConnection(n): // only the peer has dialled (tcp.Transport.Review)
@@ -146,7 +146,7 @@ func (n *Node) redial() {
 // hasConnection reports whether the peer's current process accepted this process's last dial.
 func (n *Node) hasConnection(peer *Node) bool {
 	c := &n.monitor.connections[peer.id]
-	return c.life == peer.life && !c.refused
+	return c.epoch == peer.epoch && !c.refused
 }
 
 // dismiss closes the connections with a removed peer once the peer has had time to learn of
@@ -166,7 +166,7 @@ func (n *Node) disconnect(peer *Node) {
 	if s := n.monitor.sockets; s != nil {
 		s.endpoint.HangUp(peer.id)
 	}
-	n.monitor.connections[peer.id].life, peer.monitor.connections[n.id].life = 0, 0
+	n.monitor.connections[peer.id].epoch, peer.monitor.connections[n.id].epoch = 0, 0
 }
 
 // notifyConnected lets two machines that reach each other dial, each after its own delay.

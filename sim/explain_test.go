@@ -51,7 +51,7 @@ func watchedRun(o Options, film *Film) (w *World, samples []truth) {
 func sample(w *World, at int64) truth {
 	s := truth{at: at, committed: max(w.oracle.newestCommit.Index, raft.Index(len(w.oracle.log))), failed: w.failure != nil}
 	for _, n := range w.nodes {
-		if n.life > 0 {
+		if n.epoch > 0 {
 			s.members = append(s.members, memberTruth{n.id, n.up, n.status(), n.logView()})
 		}
 	}

@@ -22,7 +22,7 @@ func (f *faultPlanner) damageTarget() *Node {
 }
 
 func (f *faultPlanner) mayDamage(n *Node) bool {
-	return !n.damage.present && !n.broken && !n.removed && n.life > 0 && (f.w.plan.BeyondBudget || f.withinBudget(n))
+	return !n.damage.present && !n.broken && !n.removed && n.epoch > 0 && (f.w.plan.BeyondBudget || f.withinBudget(n))
 }
 
 // withinBudget reports whether the cluster can tolerate damage to the voter n. It is false while a membership change

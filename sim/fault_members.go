@@ -101,23 +101,23 @@ func (f *faultPlanner) configured(c raft.Configuration) {
 	member := map[raft.NodeID]bool{}
 	for _, m := range c.Members {
 		member[m.ID] = true
-		if n := f.w.node(m.ID); n.life == 0 && !n.absent {
+		if n := f.w.node(m.ID); n.epoch == 0 && !n.absent {
 			f.launch(n)
 		} else if !f.running && n.at.own != m.Address {
 			f.w.strikeAfter(0, n.finishLateMove)
 		}
 	}
 	for _, n := range f.w.nodes {
-		if n.life > 0 && !member[n.id] && !n.removed && !n.staysOn {
+		if n.epoch > 0 && !member[n.id] && !n.removed && !n.staysOn {
 			f.w.at(f.w.reactions.Between(0, 2*second), eventFault, uint8(n.id), func() { f.retire(n) })
 		}
 	}
 }
 
 func (f *faultPlanner) launch(n *Node) {
-	n.life = 1 // prevents a second launch
+	n.epoch = 1 // prevents a second launch
 	f.w.at(f.w.reactions.Between(0, 300*millisecond), eventStart, uint8(n.id), func() {
-		if !n.up && !n.removed && n.life == 1 {
+		if !n.up && !n.removed && n.epoch == 1 {
 			n.start()
 		}
 	})

@@ -330,7 +330,7 @@ func (f *faultPlanner) blackout() {
 	}
 	f.w.count.add("blackouts")
 	for _, n := range f.w.nodes {
-		if n.life > 0 && !n.removed && !n.broken {
+		if n.epoch > 0 && !n.removed && !n.broken {
 			n.start()
 		}
 	}
@@ -350,9 +350,9 @@ func (f *faultPlanner) restartAfter(n *Node, outage int64) {
 	if outage == 0 {
 		return
 	}
-	life := n.life
+	epoch := n.epoch
 	f.w.at(outage, eventStart, uint8(n.id), func() {
-		if n.life == life && !n.up && !n.removed && !n.broken {
+		if n.epoch == epoch && !n.up && !n.removed && !n.broken {
 			n.start()
 		}
 	})

@@ -165,7 +165,7 @@ type camera struct {
 	rotten map[raft.NodeID][]uint64
 	// corrupt lists the members whose disks have damage that no process has repaired yet.
 	corrupt map[raft.NodeID]bool
-	// repairing has, for each member, the life of the last process that found damage at its start.
+	// repairing has, for each member, the epoch of the last process that found damage at its start.
 	repairing map[raft.NodeID]uint64
 	mail      mail
 	storage   *storageCamera // nil without a scenario
@@ -217,7 +217,7 @@ func (c *camera) look(n *Node) {
 	if len(c.last) == 0 { // the first look also records the other members
 		c.last[n.id] = nothingFilmed
 		for _, o := range c.w.nodes {
-			if o != n && o.life > 0 {
+			if o != n && o.epoch > 0 {
 				c.take(o)
 			}
 		}
@@ -412,7 +412,7 @@ func (c *camera) decided(n *Node, ev raft.Event) {
 		return
 	}
 	if ev.Kind == raft.EventConflict || ev.Kind == raft.EventDisowned {
-		c.mail.halted[n.id] = n.life
+		c.mail.halted[n.id] = n.epoch
 	}
 	note := Note{
 		Kind: NoteDecision, Node: uint8(n.id), Text: ev.String(), What: ev.Kind.String(),

@@ -158,7 +158,7 @@ func (c *camera) damageFound(n *Node, entries int) {
 	default:
 		n.noteFault("finds that it can't trust its data as it starts, and needs its peers")
 	}
-	c.repairing[n.id] = n.life
+	c.repairing[n.id] = n.epoch
 }
 
 // started records how a process has dealt with the damage that it found.
@@ -168,7 +168,7 @@ func (c *camera) started(n *Node, s *recovery.Started) {
 	switch {
 	case s.Rejoined:
 		repair("rejoins the cluster as a learner with an empty log")
-	case c.repairing[n.id] == n.life:
+	case c.repairing[n.id] == n.epoch:
 		repair("has fetched intact copies from its peers, and can start")
 	case len(found.Damage) > 0:
 		n.noteFault("finds damage on its disk as it starts, but has lost no data that it needs")
@@ -186,7 +186,7 @@ func (c *camera) noteDamage(n *Node, out *replica.Output) {
 		switch {
 		case strings.HasSuffix(d.File, ".snap"):
 			n.noteFault("finds that it can't read one of its snapshots")
-		case !c.corrupt[n.id] && c.repairing[n.id] == n.life:
+		case !c.corrupt[n.id] && c.repairing[n.id] == n.epoch:
 			n.noteFault("keeps the old corrupt bytes in its WAL until a snapshot replaces them")
 		case d.Last >= d.First && d.Last > 0:
 			n.noteFault(fmt.Sprintf("finds corrupt data in its WAL, at %s", entriesWords(d.First, d.Last)))

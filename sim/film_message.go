@@ -15,7 +15,7 @@ type mail struct {
 	// decoded message.
 	underWay map[*byte][]*letter
 	queued   map[*raft.Message]*letter
-	// halted has, for each member, the life of the last process whose Raft node has halted.
+	// halted has, for each member, the epoch of the last process whose Raft node has halted.
 	halted map[raft.NodeID]uint64
 }
 
@@ -91,7 +91,7 @@ func (c *camera) handling(n *Node, ev replica.Event) (done func()) {
 	delete(c.mail.queued, m)
 	node := raftOf(n.rep)
 	r, earlier := newReceipt(n, m), node.Pending()
-	r.halted = c.mail.halted[n.id] == n.life
+	r.halted = c.mail.halted[n.id] == n.epoch
 	return func() {
 		now := node.Pending()
 		r.events = slices.Clone(now.Events[len(earlier.Events):])

@@ -175,7 +175,7 @@ func (c *camera) faultsChanged() {
 		return
 	}
 	for _, n := range c.w.nodes {
-		if n.life > 0 {
+		if n.epoch > 0 {
 			c.look(n)
 		}
 	}

@@ -38,15 +38,15 @@ const (
 
 // storeVersion differs whenever a member's storeLook may differ.
 type storeVersion struct {
-	up            bool
-	life, applied uint64
+	up             bool
+	epoch, applied uint64
 }
 
 func (n *Node) storeVersion() storeVersion {
 	if !n.up {
-		return storeVersion{life: 1}
+		return storeVersion{epoch: 1}
 	}
-	return storeVersion{true, n.life, stateOf(n.rep).AppliedIndex()}
+	return storeVersion{true, n.epoch, stateOf(n.rep).AppliedIndex()}
 }
 
 // eachVersion calls f for the versions in a running member's store, in the order of revisions.

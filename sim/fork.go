@@ -61,7 +61,7 @@ func (ck *nodeChecker) loseDisk() {
 // forgotten returns the lost disks whose votes and acknowledgements the cluster still relies on.
 func (ck *nodeChecker) forgotten() []lostDisk { return ck.disks.lost[ck.disks.released:] }
 
-func (ck *nodeChecker) forgetful() bool { return len(ck.forgotten()) > 0 }
+func (ck *nodeChecker) hasLostState() bool { return len(ck.forgotten()) > 0 }
 
 // heldDurably reports whether an entry is or was durable on one of the member's disks that the configuration c
 // accepts.
@@ -166,7 +166,7 @@ func (ck *nodeChecker) noteHearsay(events []raft.Event) {
 // a member that has lost a disk, and the voters could not have known of a committed entry that the leader lacks.
 func (e *elections) endIfElectionForks(leader *Node, term raft.Term) {
 	w, c := e.w, &leader.config0
-	if !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.checker.forgetful() }) {
+	if !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.checker.hasLostState() }) {
 		return
 	}
 	sound := func(n *Node) bool {

@@ -96,7 +96,7 @@ func operationOf(o *op, request linearizability.Request) linearizability.Operati
 	p := linearizability.Operation{
 		Client: o.client, Call: o.call, Return: o.ret, Request: request,
 		Member:  o.node.id.String(),
-		Session: int64(o.client)<<32 + int64(o.life)<<8 + int64(o.node.id),
+		Session: int64(o.client)<<32 + int64(o.epoch)<<8 + int64(o.node.id),
 	}
 	switch o.answer {
 	case AnswerOK:

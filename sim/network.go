@@ -103,7 +103,7 @@ func (n *network) linked(from, to raft.NodeID) bool {
 	if sender == nil || receiver == nil {
 		return true
 	}
-	if receiver.life == 0 {
+	if receiver.epoch == 0 {
 		return false
 	}
 	if sender.monitor.sockets == nil && !sender.finds(receiver) {

@@ -33,7 +33,7 @@ type nodeChecker struct {
 	tailMax   raft.Index              // the most durable but uncommitted entries that the log has ever had
 	aborted   bool                    // the core's last step aborted a leadership transfer
 	witnesses []witness               // the peers that the process has reached
-	// disowned is the life of the last process that learned from a peer that it has lost durable state.
+	// disowned is the epoch of the last process that learned from a peer that it has lost durable state.
 	disowned uint64
 	disowns  []raft.NodeID // the peers known to have lost durable state, after the core's last step
 	// These fields serve checkJoiners. joiners is set if the configuration has learners that were added as voters.
@@ -52,9 +52,9 @@ type nodeChecker struct {
 	ticked      [3]bool
 	ended       uint64        // the number of lease expiries that the process has requested
 	open        []openRequest // requests that await a response, oldest first
-	// outvotedAt is when the process first learned that its state differs from the majority's, or 0. A fault
+	// divergedAt is when the process first learned that its state differs from the majority's, or 0. A fault
 	// of the disk restarts this time.
-	outvotedAt int64
+	divergedAt int64
 	// condemned is set once the process's core has taken that verdict.
 	condemned bool
 	// copied is the last entry of a state that came from a peer's snapshot and is not confirmed yet, or 0.

@@ -33,7 +33,7 @@ func (dm *nodeDamage) markRepaired() {
 	dm.stampLost = false
 	dm.rotten = nil
 	dm.present = dm.memory != memorySound ||
-		n.checker.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
+		n.checker.hasLostState() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
 }
 
 // rotten tracks injected corruption in a cold file: a snapshot, or a WAL segment that is no longer

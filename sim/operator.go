@@ -249,7 +249,7 @@ func (o *operator) moveOne() []operation {
 func (o *operator) restartAll() (steps []operation) {
 	for _, m := range o.f.w.oracle.config.Members {
 		id, n := m.ID, o.f.w.node(m.ID)
-		life := uint64(0)
+		epoch := uint64(0)
 		steps = append(steps, operation{
 			do: func() {
 				if n.last.role == raft.Leader && len(o.f.w.oracle.config.Members) > 1 {
@@ -259,14 +259,14 @@ func (o *operator) restartAll() (steps []operation) {
 			done: func() bool { return o.f.w.leader() != n || len(o.f.w.oracle.config.Members) == 1 },
 		}, operation{
 			do: func() {
-				if life == 0 {
-					life = n.life
+				if epoch == 0 {
+					epoch = n.epoch
 				}
-				if n.life == life {
+				if n.epoch == epoch {
 					o.f.w.perform(Action{Verb: "stop", Who: byID(id), For: o.f.outage()})
 				}
 			},
-			done: func() bool { return n.life > life && o.healthy(id) || !o.listed(id) },
+			done: func() bool { return n.epoch > epoch && o.healthy(id) || !o.listed(id) },
 		})
 		o.subject = id
 	}

@@ -145,7 +145,7 @@ func (r *recorder) finish(w *World) *Recording {
 	at := r.next % max(1, len(r.Frames))
 	r.Frames = append(append([]FrameMark{}, r.Frames[at:]...), r.Frames[:at]...)
 	for _, n := range w.nodes {
-		if n.life > 0 {
+		if n.epoch > 0 {
 			r.Logs = append(r.Logs, n.logView())
 		}
 	}

@@ -28,7 +28,7 @@ func (n *Node) openSockets(started *recovery.Started) {
 	if !n.w.plan.relay {
 		return
 	}
-	s := &sockets{process: process{n, n.life}}
+	s := &sockets{process: process{n, n.epoch}}
 	config := peering.Config{Vouched: n.vouchedFor()}
 	if n.w.plan.Drawn {
 		s.home, config.Home = started.OpenHome()

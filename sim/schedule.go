@@ -11,14 +11,14 @@ type event struct {
 	kind EventKind
 	node uint8
 	run  func()
-	// If proc is not nil, the event belongs to the process with the number life on the machine proc. The event is
+	// If proc is not nil, the event belongs to the process with the number epoch on the machine proc. The event is
 	// dropped if that process has stopped.
-	proc *Node
-	life uint64
+	proc  *Node
+	epoch uint64
 }
 
 // void reports whether the event's process has stopped, so that the event must be dropped.
-func (e *event) void() bool { return e.proc != nil && (e.proc.life != e.life || !e.proc.up) }
+func (e *event) void() bool { return e.proc != nil && (e.proc.epoch != e.epoch || !e.proc.up) }
 
 // eventQueue holds the future events. Events of the same instant run in the order of their sequence numbers.
 type eventQueue struct{ schedule.Queue[event] }

@@ -77,12 +77,12 @@ type diskVersion struct {
 type diskEra struct {
 	fs      *disk.Mem
 	actions int
-	life    uint64
+	epoch   uint64
 	off     bool
 }
 
 func (n *Node) diskVersion() diskVersion {
-	return diskVersion{diskEra{n.fs, len(n.w.script), n.life, n.checker.lostPower && n.host == nil}, n.disk.wal.cached, n.disk.wal.durable}
+	return diskVersion{diskEra{n.fs, len(n.w.script), n.epoch, n.checker.lostPower && n.host == nil}, n.disk.wal.cached, n.disk.wal.durable}
 }
 
 // diskImage is a member's disk at one moment, as package wal decodes it.

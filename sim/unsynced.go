@@ -50,7 +50,7 @@ func (w *World) endWithLostWrites(leader *Node, term raft.Term, missing raft.Ind
 // endIfQuorumLostEntries ends a run whose cluster has not recovered, if the reason is that too
 // many members have lost entries. Such members refuse to serve until an operator intervenes.
 func (w *World) endIfQuorumLostEntries() {
-	intact := func(n *Node) bool { return !n.checker.forgetful() && !(n.waiting() && n.checker.lostPower) }
+	intact := func(n *Node) bool { return !n.checker.hasLostState() && !(n.waiting() && n.checker.lostPower) }
 	if !w.plan.unsynced() || w.quorum(&w.oracle.config, intact) {
 		return
 	}

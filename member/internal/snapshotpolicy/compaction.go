@@ -19,7 +19,7 @@ type Compaction struct {
 	Meta, Oldest       raft.SnapshotMeta
 	First, CatchUp     raft.Index
 	Keep, CatchUpBytes int64
-	room               retention
+	space              retention
 }
 
 // Log measures the WAL that is to be compacted. [wal.Log] implements it.
@@ -34,7 +34,7 @@ func (c Compaction) FirstKept(log Log) raft.Index {
 	// Keep at least the last c.Keep bytes of the log, so that frequent snapshots under light load don't discard
 	// entries that a briefly absent follower needs.
 	first := min(c.First, log.NewestFrom(c.Keep), max(c.CatchUp, log.NewestFrom(c.CatchUpBytes)))
-	return c.room.apply(log, first, c.Oldest.Last.Index+1)
+	return c.space.apply(log, first, c.Oldest.Last.Index+1)
 }
 
 // CompactionDue reports whether a new snapshot is ready, and the WAL durably reaches that snapshot's last entry.
@@ -47,7 +47,7 @@ func (p *Policy) Compact(m *Member, followers []raft.Progress) Orders {
 	p.compacting = true
 	spares := p.adjustSpares()
 	c := &Compaction{Meta: p.ready.meta, Oldest: p.newest, First: p.keepFrom(m), Keep: 8 * p.quietLog()}
-	c.room = p.retention(c.First, followers)
+	c.space = p.retention(c.First, followers)
 	c.CatchUp, c.CatchUpBytes = p.catchUp(m)
 	if p.newest.Last.Index < p.recoveredFrom || p.needsRepair() {
 		c.Oldest = p.ready.meta // the previous snapshot is unusable, so keep only the new one
