@@ -2,6 +2,7 @@ package server
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -87,6 +88,20 @@ func TestOriginsAtOtherListeners(t *testing.T) {
 		if code, text := putFrom(t, tt.url, tt.origin, ""); (code == http.StatusForbidden) != tt.refused {
 			t.Errorf("%+v: status %d, %q", tt, code, text)
 		}
+	}
+}
+
+// A browser hides the 403 from the page, so the operator needs the log.
+func TestRefusedOriginIsLogged(t *testing.T) {
+	t.Parallel()
+	var log syncBuffer
+	config := newCluster(t, 1, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) }).configs[0]
+	for _, origin := range []string{"http://page.test", "http://page.test", "", "http://" + strings.Repeat("x", 5000), "http://last.test"} {
+		putFrom(t, config.ListenClientURLs, origin, "")
+	}
+	awaitLog(t, &log, "refused a request from a web page", "origin=http://last.test")
+	if text := log.String(); strings.Count(text, "origin=http://page.test") != 1 || strings.Contains(text, strings.Repeat("x", 1000)) {
+		t.Errorf("want one line for the repeated origin, and the long origin shortened:\n%s", text)
 	}
 }
 

@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -182,23 +181,17 @@ func TestWebSocketCertificateNeedsTrustedOrigin(t *testing.T) {
 
 func TestJSONNames(t *testing.T) {
 	t.Parallel()
-	var log syncBuffer
-	c := newCluster(t, 1, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	c := newCluster(t, 1)
 	send := func(path, message, want string) { expectMessage(t, dialWebSocket(t, c, path, nil), message, want) }
 	send("/v3/kv/txn", `{"compare":[{"key":"aw==","target":"version","result":"less","version":1}]}`, `"succeeded":true`)
 	send("/v3/kv/txn", `{"compare":[{"key":"aw==","result":"<"}]}`, "use one of EQUAL")
 
 	watch := dialWebSocket(t, c, "/v3/watch", nil)
 	expectMessage(t, watch, `{"create_request":{"key":"aw==","filters":["noput"]}}`, `"created":true`)
-	for range 3 {
-		send("/v3/kv/put", `{"key":"aw==","ttl":60}`, "revision")
-	}
+	send("/v3/kv/put", `{"key":"aw==","ttl":60}`, "has no field")
+	send("/v3/kv/put", `{"key":"aw=="}`, "revision")
 	send("/v3/kv/deleterange", `{"key":"aw=="}`, "deleted")
 	expectMessage(t, watch, "", `"DELETE"`)
 	expectMessage(t, watch, `{"create_request":{"key":"aw==","filters":["put"]}}`, "use one of NOPUT")
 
-	awaitLog(t, &log, "ignored an unknown field", "type=PutRequest field=ttl times=1")
-	if strings.Count(log.String(), "field=ttl times=1") != 1 {
-		t.Errorf("want one first warning:\n%s", &log)
-	}
 }

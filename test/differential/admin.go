@@ -122,10 +122,10 @@ func (g *AdminGenerator) large() Step {
 	}
 }
 
-// body draws a text for the gateway that is no valid request, or barely one. It avoids enum names that etcd
-// doesn't know: etcd drops them, whereas Holdfast understands or refuses them.
+// body draws a text for the gateway that is no valid request, or barely one. It avoids enum names and nonempty fields that
+// etcd doesn't know: etcd drops them, whereas Holdfast understands or refuses them.
 func (g *AdminGenerator) body() Step {
 	path := pick(g.Generator, "/v3/kv/range", "/v3/kv/put", "/v3/kv/txn", "/v3/lease/grant", "/v3/maintenance/alarm", "/v3/none")
-	return Body{path, pick(g.Generator, "", "{", "[]", "null", `"x"`, `{"key":1}`, `{"key":"%"}`, `{"unknown":{"a":[1,2]}}`, `{"key":"YQ==","key":"Yg=="}`,
+	return Body{path, pick(g.Generator, "", "{", "[]", "null", `"x"`, `{"key":1}`, `{"key":"%"}`, `{"unknown":{}}`, `{"key":"YQ==","key":"Yg=="}`,
 		`{"limit":"x"}`, `{"sort_order":""}`, `{"TTL":"1e3","ID":3}`, `{"TTL":1.5}`, `{"ID":"99999999999999999999"}`, "{}{}", " { } ")}
 }

@@ -15,7 +15,7 @@ func DidYouMean(name string, names []string, prefix string) string {
 	longer, longerNames := "", 0
 	wanted := letters(name)
 	for _, n := range names {
-		if d := EditDistance(wanted, letters(n)); best == "" || d < distance {
+		if d := editDistance(wanted, letters(n)); best == "" || d < distance {
 			best, distance = n, d
 		}
 		if strings.HasPrefix(letters(n), wanted) {
@@ -45,9 +45,9 @@ func letters(name string) string {
 	}, name)
 }
 
-// EditDistance counts the letters to insert, delete or replace to make b of a;
+// editDistance counts the letters to insert, delete or replace to make b of a;
 // two neighbours that changed places count once.
-func EditDistance(a, b string) int {
+func editDistance(a, b string) int {
 	rows := make([][]int, len(a)+1)
 	for i := range rows {
 		rows[i] = make([]int, len(b)+1)

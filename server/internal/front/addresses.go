@@ -65,7 +65,7 @@ func Bind(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, cer
 	a.web.Protocols.SetHTTP2(true)
 	a.web.Protocols.SetUnencryptedHTTP2(true)
 	a.monitors = &http.Server{
-		Handler: newOriginPolicy(set).Filter(http.HandlerFunc(a.probe)), ErrorLog: logging.ForHTTP(log), ReadHeaderTimeout: set.HandshakeTimeout(),
+		Handler: newOriginPolicy(set, log).Filter(http.HandlerFunc(a.probe)), ErrorLog: logging.ForHTTP(log), ReadHeaderTimeout: set.HandshakeTimeout(),
 	}
 	if a.endpoints, err = listenClients(set); err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (a *Addresses) probe(w http.ResponseWriter, r *http.Request) { a.probes.Loa
 // beforeServing returns the handler of the client URLs. It serves probes immediately, and blocks other requests until
 // the member serves clients.
 func (a *Addresses) beforeServing(set *settings.Settings) http.Handler {
-	probe := newAccessFilter(set, http.HandlerFunc(a.probe))
+	probe := newAccessFilter(set, a.log, http.HandlerFunc(a.probe))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, known := a.probes.Load().Handler(r); known != "" && !a.splitter.servesGRPC() {
 			probe.ServeHTTP(w, r)

@@ -2,9 +2,9 @@ package front
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc"
 
@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/gateway"
-	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/origin"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
@@ -25,11 +24,11 @@ func (f *Front) webHandler(svc *api.Service, guard *api.Guard) http.Handler {
 	mux.HandleFunc("/{$}", f.serveRoot)
 	f.handleDebug(mux)
 	if f.set.EnableGateway {
-		f.webSockets.gateway, f.webSockets.origins = f.newGateway(svc, guard), newOriginPolicy(f.set)
+		f.webSockets.gateway, f.webSockets.origins = f.newGateway(svc, guard), newOriginPolicy(f.set, f.log)
 		f.webSockets.messageBytesMax = 4 * int64(f.set.MessageBytesMax()) // the gateway's limit for JSON
 		mux.Handle("/v3/", &f.webSockets)
 	}
-	return newAccessFilter(f.set, mux)
+	return newAccessFilter(f.set, f.log, mux)
 }
 
 // serveRoot responds with 404, as etcd does. Only a browser gets another text than etcd's.
@@ -61,21 +60,9 @@ func (f *Front) newGateway(svc *api.Service, guard *api.Guard) http.Handler {
 		Stream:          f.stream(guard),
 		Codec:           api.NewCodec(),
 		RequestBytesMax: f.set.MessageBytesMax(),
-		UnknownField:    f.unknownFieldLogger(),
 	}
 	api.Register(conn, svc)
 	return observeJSON(gateway.New(conn))
-}
-
-// unknownFieldLogger returns a function that warns of each unknown field at growing intervals. The client gets no error, so
-// only the log shows that a misspelled field has no effect.
-func (f *Front) unknownFieldLogger() func(message, field string) {
-	var repeats logging.Repeats
-	return func(message, field string) {
-		if times, due := repeats.Due(message+"."+field, time.Now()); due {
-			f.log.Warn("ignored an unknown field of a JSON request: check the client's spelling", "type", message, "field", field, "times", times)
-		}
-	}
 }
 
 // accessFilter runs before any handler. It rewrites old paths, refuses unknown host names (against DNS rebinding) and
@@ -86,21 +73,21 @@ type accessFilter struct {
 	alpha bool            // serve /v3alpha/
 }
 
-func newAccessFilter(set *settings.Settings, next http.Handler) *accessFilter {
+func newAccessFilter(set *settings.Settings, log *slog.Logger, next http.Handler) *accessFilter {
 	orPreflight := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodOptions { // the response to a browser's preflight request has only the CORS headers
 			next.ServeHTTP(w, r)
 		}
 	})
-	return &accessFilter{next: newOriginPolicy(set).Filter(orPreflight), hosts: whitelist(set.HostWhitelist), alpha: set.EnableV3Alpha}
+	return &accessFilter{next: newOriginPolicy(set, log).Filter(orPreflight), hosts: whitelist(set.HostWhitelist), alpha: set.EnableV3Alpha}
 }
 
-func newOriginPolicy(set *settings.Settings) origin.Policy {
+func newOriginPolicy(set *settings.Settings, log *slog.Logger) origin.Policy {
 	names := splitList(set.HostWhitelist)
 	for _, u := range set.AdvertiseClient {
 		names = append(names, u.Hostname())
 	}
-	return origin.NewPolicy(set.CORS, names...)
+	return origin.NewPolicy(log, set.CORS, names...)
 }
 
 // whitelist parses a comma-separated list of allowed names. If the list is empty or contains "*", it returns nil, which

@@ -50,7 +50,7 @@ func (s *webSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// certificate, so "*" does not cover such a connection.
 	trusted := s.origins.Trusts(r)
 	if !trusted && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-		origin.Refuse(w, r)
+		s.origins.Refuse(w, r)
 		return
 	}
 	s.running.RLock()

@@ -85,9 +85,9 @@ func (b *streamBody) Read(p []byte) (int, error) {
 }
 
 // invalid handles a request that can't be decoded. grpc-gateway stops decoding, but doesn't tell the client. As in etcd,
-// the stream's earlier requests stay in effect, except that an unknown enum name ends the stream with its error.
+// the stream's earlier requests stay in effect, except that an unknown name ends the stream with its error.
 func (b *streamBody) invalid(err error) {
-	if errors.As(err, new(*enumError)) {
+	if errors.As(err, new(nameError)) {
 		b.endStream(err)
 	}
 	b.skip()
@@ -95,7 +95,7 @@ func (b *streamBody) invalid(err error) {
 
 // refusalOf returns the error with which invalid has ended the stream of ctx, or nil.
 func refusalOf(ctx context.Context) error {
-	if cause := context.Cause(ctx); errors.As(cause, new(*enumError)) {
+	if cause := context.Cause(ctx); errors.As(cause, new(nameError)) {
 		return status.Error(codes.InvalidArgument, cause.Error())
 	}
 	return nil

@@ -24,8 +24,6 @@ type Conn struct {
 	Codec encoding.CodecV2
 	// RequestBytesMax limits the size of an encoded request, as gRPC does.
 	RequestBytesMax int
-	// UnknownField, unless nil, is told of a field that a JSON request has, but its message type lacks. The field is ignored.
-	UnknownField func(message, field string)
 
 	unary  map[string]unaryMethod
 	stream map[string]streamMethod

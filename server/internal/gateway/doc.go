@@ -16,8 +16,7 @@
 // # Wire format
 //
 // Field names are the protobuf field names. 64-bit numbers are strings, and zero values are omitted.
-// A write with a misspelled field is refused, and other unknown fields are ignored and reported. Enum names may have any
-// letter case, and unknown names are refused (names.go).
+// Unknown enum names, and unknown fields that have a value, are refused. Enum names may have any letter case (names.go).
 // An error is {"code":C,"message":M}, followed by the fields of etcd 3.5 (errors.go),
 // with the HTTP status that corresponds to its gRPC code. A response stream has one JSON object per line, each
 // sent in its own chunk as soon as it is ready: {"result":{…}}, or a final {"error":{…}}. A request

@@ -32,7 +32,6 @@ func New(conn *Conn) http.Handler {
 	mux := runtime.NewServeMux(runtime.WithLegacyHeaderMatching(), runtime.WithMarshalerOption(runtime.MIMEWildcard, &boundedMarshaler{
 		Marshaler:      errorMarshaler{&runtime.HTTPBodyMarshaler{Marshaler: &runtime.JSONPb{MarshalOptions: protojson.MarshalOptions{UseProtoNames: true}}}},
 		objectBytesMax: bodyMax,
-		unknownField:   conn.UnknownField,
 	}))
 	// Only handlers that dial use the context.
 	ctx := context.Background()
@@ -73,7 +72,6 @@ func New(conn *Conn) http.Handler {
 type boundedMarshaler struct {
 	runtime.Marshaler
 	objectBytesMax int64
-	unknownField   func(message, field string)
 }
 
 // NewDecoder implements runtime.Marshaler.
@@ -85,7 +83,7 @@ func (m *boundedMarshaler) NewDecoder(r io.Reader) runtime.Decoder {
 		var text json.RawMessage
 		err := objects.Decode(&text)
 		if err == nil {
-			err = unmarshal(text, v.(proto.Message), m.unknownField)
+			err = unmarshal(text, v.(proto.Message))
 		}
 		if body, ok := r.(*streamBody); ok && err != nil && !errors.Is(err, io.EOF) {
 			body.invalid(err)

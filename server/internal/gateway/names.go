@@ -5,52 +5,43 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"github.com/holdfast-db/holdfast/internal/base/suggest"
 )
 
-// This file checks the names in a JSON request. protojson either refuses all unknown names or drops them all. Clients
-// send unknown fields, which must stay accepted. But a dropped enum name selects the value 0, so that "not_equal" would
-// mean EQUAL. And a write without its misspelled field is another write: with "compares", a transaction is unconditional.
+// This file checks the names in a JSON request. etcd drops unknown names, but the rest is then another request: a
+// transaction with "conditions" for "compare" is unconditional, and a dropped enum name selects the value 0, so that
+// "not_equal" would mean EQUAL. protojson's strict mode alone would refuse real clients, which send empty unknown fields,
+// a placeholder, and enum names in lower case.
 
 const (
-	// nameBytesMax limits a name from a request in an error or a report.
+	// nameBytesMax limits a name from a request in an error.
 	nameBytesMax = 64
-	// unknownFieldsMax limits the reports of one request.
-	unknownFieldsMax = 8
-	// misspellingEdits is the largest edit distance at which an unknown field counts as a misspelled one.
-	misspellingEdits = 2
+	// phpPlaceholder is a field without meaning. etcd-php and its forks send it because PHP encodes an empty request as [].
+	phpPlaceholder = "php-etcd-client"
 )
-
-// reads are the requests that have fields, and change nothing. A misspelled field in a read is only reported.
-var reads = []protoreflect.Name{"RangeRequest", "WatchRequest", "LeaseTimeToLiveRequest", "MemberListRequest", "HashKVRequest",
-	"LeaderRequest", "AuthenticateRequest", "AuthUserGetRequest", "AuthRoleGetRequest"}
 
 var (
 	strictJSON  = protojson.UnmarshalOptions{RecursionLimit: nestingMax}
 	lenientJSON = protojson.UnmarshalOptions{RecursionLimit: nestingMax, DiscardUnknown: true}
 )
 
-// unmarshal decodes a request. It accepts enum names in any letter case, and returns an *enumError for an unknown name.
-// It refuses a write with a misspelled field. It ignores other unknown fields, and passes them to report, which may be nil.
-func unmarshal(text []byte, m proto.Message, report func(message, field string)) error {
+// unmarshal decodes a request. It accepts enum names in any letter case. It returns a nameError for an unknown enum
+// name, and for an unknown field that has a value.
+func unmarshal(text []byte, m proto.Message) error {
 	if strictJSON.Unmarshal(text, m) == nil {
 		return nil
 	}
 	if err := lenientJSON.Unmarshal(text, m); err != nil {
 		return err
 	}
-	message := m.ProtoReflect().Descriptor()
-	c := nameChecker{text: text, tokens: json.NewDecoder(bytes.NewReader(text)), write: !slices.Contains(reads, message.Name()), report: report}
+	c := nameChecker{text: text, tokens: json.NewDecoder(bytes.NewReader(text))}
 	c.tokens.UseNumber()
-	if err := c.value(message, nil); err != nil {
+	if err := c.value(m.ProtoReflect().Descriptor(), nil); err != nil {
 		return err
 	}
 	if c.copied == 0 {
@@ -64,11 +55,8 @@ func unmarshal(text []byte, m proto.Message, report func(message, field string))
 type nameChecker struct {
 	text      []byte
 	tokens    *json.Decoder
-	write     bool
 	corrected []byte // text[:copied], with numbers in place of the enum names
 	copied    int
-	report    func(message, field string)
-	reports   int
 }
 
 // value reads the next value, which has the given message type or belongs to the given enum field. The value may be a
@@ -98,35 +86,22 @@ func (c *nameChecker) value(message protoreflect.MessageDescriptor, enum protore
 
 // object reads the fields of an object.
 func (c *nameChecker) object(message protoreflect.MessageDescriptor) error {
-	var present []protoreflect.FieldDescriptor
-	var unknown []string
 	for c.tokens.More() {
 		token, err := c.tokens.Token()
 		if err != nil {
 			return err
 		}
-		name := token.(string)
-		field := cmp.Or(message.Fields().ByJSONName(name), message.Fields().ByTextName(name))
-		if field == nil {
-			unknown = append(unknown, name)
-		} else {
-			present = append(present, field)
-		}
-		if err := c.fieldValue(field); err != nil {
+		if err := c.field(message, token.(string)); err != nil {
 			return err
 		}
-	}
-	for _, name := range unknown {
-		if meant := misspelled(name, message, present); meant != nil && c.write {
-			return fmt.Errorf("%s has no field %q, and the request was not applied: write %q, or remove the field", message.Name(), name, meant.Name())
-		}
-		c.unknownField(message, name)
 	}
 	return nil
 }
 
-// fieldValue reads the value of a field, which is nil if it is unknown.
-func (c *nameChecker) fieldValue(field protoreflect.FieldDescriptor) error {
+// field reads the value of the field whose name has just been read.
+func (c *nameChecker) field(message protoreflect.MessageDescriptor, name string) error {
+	fields := message.Fields()
+	field := cmp.Or(fields.ByJSONName(name), fields.ByTextName(name))
 	switch {
 	case field == nil:
 	case field.Enum() != nil:
@@ -134,32 +109,21 @@ func (c *nameChecker) fieldValue(field protoreflect.FieldDescriptor) error {
 	case field.Message() != nil:
 		return c.value(field.Message(), nil)
 	}
-	return c.tokens.Decode(new(json.RawMessage))
+	var value json.RawMessage
+	if err := c.tokens.Decode(&value); err != nil || field != nil || isEmpty(value) || name == phpPlaceholder {
+		return err
+	}
+	action := "remove the field"
+	if fields.Len() > 0 {
+		action += ", or use one of " + namesOf(fields)
+	}
+	return nameError(fmt.Sprintf("%s has no field %q, and the request was not applied: %s", message.Name(), shortened(name), action))
 }
 
-// misspelled returns the absent field of a message that an unknown name resembles most, or nil.
-func misspelled(name string, message protoreflect.MessageDescriptor, present []protoreflect.FieldDescriptor) (meant protoreflect.FieldDescriptor) {
-	name = strings.ToLower(name)
-	nearest := misspellingEdits + 1
-	for i := range message.Fields().Len() {
-		field := message.Fields().Get(i)
-		for _, spelling := range []string{field.TextName(), field.JSONName()} {
-			if len(name) > len(spelling)+misspellingEdits || slices.Contains(present, field) {
-				continue
-			}
-			if edits := suggest.EditDistance(name, strings.ToLower(spelling)); edits < nearest {
-				meant, nearest = field, edits
-			}
-		}
-	}
-	return meant
-}
-
-func (c *nameChecker) unknownField(message protoreflect.MessageDescriptor, name string) {
-	if c.report != nil && c.reports < unknownFieldsMax {
-		c.reports++
-		c.report(string(message.Name()), shortened(name))
-	}
+// isEmpty reports whether a JSON value is null, "", [] or {}. 0 and false are values: "prev_exist": false states a condition.
+func isEmpty(value []byte) bool {
+	return string(value) == "null" || string(value) == `""` ||
+		(value[0] == '[' || value[0] == '{') && len(bytes.TrimSpace(value[1:])) == 1
 }
 
 // enumName replaces the string that has just been read by its value's number. Only separators lie between the offset
@@ -170,7 +134,7 @@ func (c *nameChecker) enumName(field protoreflect.FieldDescriptor, name string, 
 	}
 	number, known := enumNumber(field.Enum(), name)
 	if !known {
-		return &enumError{field, shortened(name)}
+		return nameError(fmt.Sprintf("the field %s has the unknown value %q: use one of %s", field.Name(), shortened(name), namesOf(field.Enum().Values())))
 	}
 	start += bytes.IndexByte(c.text[start:], '"')
 	c.corrected = append(c.corrected, c.text[c.copied:start]...)
@@ -199,17 +163,19 @@ func shortened(name string) string {
 	return strings.ToValidUTF8(name[:nameBytesMax], "") + "…"
 }
 
-// enumError means that a request has a name that its field's enum lacks.
-type enumError struct {
-	field protoreflect.FieldDescriptor
-	name  string
+// namesOf lists the names of a message's fields, or of an enum's values.
+func namesOf[D protoreflect.Descriptor](list interface {
+	Len() int
+	Get(int) D
+}) string {
+	names := make([]string, list.Len())
+	for i := range names {
+		names[i] = string(list.Get(i).Name())
+	}
+	return strings.Join(names, ", ")
 }
 
-func (e *enumError) Error() string {
-	values := e.field.Enum().Values()
-	names := make([]string, values.Len())
-	for i := range names {
-		names[i] = string(values.Get(i).Name())
-	}
-	return fmt.Sprintf("the field %s has the unknown value %q: use one of %s", e.field.Name(), e.name, strings.Join(names, ", "))
-}
+// nameError means that a request has an unknown field or an unknown enum name.
+type nameError string
+
+func (e nameError) Error() string { return string(e) }

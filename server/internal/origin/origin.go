@@ -5,21 +5,28 @@ package origin
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
+	"time"
+
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
 // Policy is the rule of the listeners for clients and monitoring.
 type Policy struct {
 	listed map[string]bool // the canonical origins of --cors; "*" allows any origin
 	names  map[string]bool // in lower case: the host names that the operator has given to this server
+
+	log      *slog.Logger
+	refusals *logging.Repeats // by origin
 }
 
 // NewPolicy returns the policy for the value of --cors, and the server's own host names.
-func NewPolicy(cors string, names ...string) Policy {
-	p := Policy{listed: map[string]bool{}, names: map[string]bool{"localhost": true}}
+func NewPolicy(log *slog.Logger, cors string, names ...string) Policy {
+	p := Policy{listed: map[string]bool{}, names: map[string]bool{"localhost": true}, log: log, refusals: &logging.Repeats{}}
 	for origin := range strings.SplitSeq(cors, ",") {
 		p.listed[canonical(strings.TrimSpace(origin))] = true
 	}
@@ -62,7 +69,7 @@ func (p Policy) Trusts(r *http.Request) bool {
 func (p Policy) Filter(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !p.allowsAny() && !p.Trusts(r) {
-			Refuse(w, r)
+			p.Refuse(w, r)
 			return
 		}
 		p.addHeaders(w.Header(), r.Header.Get("Origin"))
@@ -83,9 +90,14 @@ func (p Policy) addHeaders(h http.Header, origin string) {
 	h.Add("Access-Control-Allow-Headers", "accept, content-type, authorization")
 }
 
-// Refuse responds to a request whose origin is not allowed.
-func Refuse(w http.ResponseWriter, r *http.Request) {
-	text := fmt.Sprintf("the origin %q is not allowed: add it to the server's --cors, or send no Origin header", r.Header.Get("Origin"))
+// Refuse responds to a request whose origin is not allowed. Browsers hide the response from the page, so Refuse also logs
+// each origin, at growing intervals.
+func (p Policy) Refuse(w http.ResponseWriter, r *http.Request) {
+	origin := fmt.Sprintf("%.300s", r.Header.Get("Origin")) // a host name has at most 253 characters
+	if times, due := p.refusals.Due(origin, time.Now()); due {
+		p.log.Warn("refused a request from a web page; if the page is yours, add its origin to --cors", "origin", origin, "remote-addr", r.RemoteAddr, "times", times)
+	}
+	text := fmt.Sprintf("the origin %q is not allowed: add it to the server's --cors, or send no Origin header", origin)
 	http.Error(w, text, http.StatusForbidden)
 }
 

@@ -141,7 +141,7 @@ func (c *Config) origins() origin.Policy {
 	if !found {
 		address = c.AdvertiseURL
 	}
-	return origin.NewPolicy(c.CORS, (&url.URL{Host: address}).Hostname())
+	return origin.NewPolicy(c.Log, c.CORS, (&url.URL{Host: address}).Hostname())
 }
 
 func (c *Config) checkCertificate() error {
