@@ -10,8 +10,8 @@
 //	valid except for blocks  the other blocks        Set.Warnings
 //	invalid or unreadable    the last valid content  Set.Failures; an error in New
 //
-// A damaged block doesn't invalidate its file, because etcd and released members skip such a block,
-// and must be replaceable without an outage.
+// A damaged block doesn't invalidate a file of certificates, because etcd and released members skip such a
+// block, and must be replaceable without an outage. A revocation list with a damaged block is invalid.
 //
 // The package verifies no chain, date or signature.
 package tlsfiles

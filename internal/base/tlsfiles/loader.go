@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"sync"
 	"time"
 
@@ -161,9 +160,6 @@ func (l *Loader) addRevocations() {
 	f := &file{path: l.files.CRL, bytesMax: listBytesMax}
 	l.parts = append(l.parts, &part{files: []*file{f}, load: func(s *Set) (string, error) {
 		revoked, err := parseFile(f, "revocation list", parseRevocations)
-		if errors.Is(err, ErrIncomplete) && s.Revoked != nil {
-			maps.Copy(revoked.serials, s.Revoked.serials) // the damaged block may have listed them
-		}
 		s.Revoked = cmp.Or(revoked, s.Revoked)
 		return f.path, err
 	}})

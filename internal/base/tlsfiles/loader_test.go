@@ -93,8 +93,11 @@ func TestDamagedListUndoesNoRevocation(t *testing.T) {
 	write(t, f.CRL, empty+revoking)
 	l, _ := load(t, f)
 	write(t, f.CRL, empty+revoking[:100])
-	if s := l.Current(); !s.Revoked.Has(s.Pair.Leaf) || len(s.Warnings) != 1 {
+	if s := l.Current(); !s.Revoked.Has(s.Pair.Leaf) || len(s.Failures) != 1 {
 		t.Errorf("with a list that is cut off: %+v", s)
+	}
+	if _, err := New(f, Options{}); !says(err, "no END line") {
+		t.Errorf("a start, which knows no earlier list: %v", err)
 	}
 	write(t, f.CRL, empty)
 	if s := l.Current(); s.Revoked.Has(s.Pair.Leaf) {

@@ -5,11 +5,13 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/asn1"
 	"errors"
 	"fmt"
 	"math/big"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -26,7 +28,7 @@ func ReadCertificates(path string) ([]*x509.Certificate, error) {
 // ReadKey returns the first private key of a file.
 func ReadKey(path string) (crypto.Signer, error) { return read(path, fileBytesMax, parseKey) }
 
-// ReadRevocations returns the union of a file's revocation lists. The error may be ErrIncomplete.
+// ReadRevocations returns the union of a file's revocation lists. Any damaged block is an error.
 func ReadRevocations(path string) (*Revocations, error) {
 	return read(path, listBytesMax, parseRevocations)
 }
@@ -200,55 +202,81 @@ func newPair(chain []*x509.Certificate, key crypto.Signer) *tls.Certificate {
 	return nil
 }
 
-// Revocations are the serial numbers in one or more revocation lists.
+// Revocations are the entries of one or more revocation lists.
 type Revocations struct {
 	NextUpdate time.Time // the earliest of all lists; zero if no list has one
-	serials    map[string]bool
+	entries    map[certificateID]bool
 }
 
-// Has reports whether the certificate's serial number is revoked, regardless of the issuer, as in
-// etcd. A nil Revocations has no certificate.
+// certificateID identifies a certificate (RFC 5280 §4.1.2.2).
+type certificateID struct{ issuer, serial string }
+
+// canonicalName ignores the encoding, letter case and spacing of a name (RFC 5280 §7.1). It also ignores the order of the
+// attributes, and rare attributes such as an email address, because x509.Certificate.CreateCRL doesn't preserve them.
+func canonicalName(name pkix.Name) string {
+	return strings.ToLower(strings.Join(strings.Fields(name.ToRDNSequence().String()), ""))
+}
+
+// Has reports whether the certificate's issuer has revoked the certificate. A nil Revocations has no certificate.
 func (r *Revocations) Has(cert *x509.Certificate) bool {
-	return r != nil && r.serials[string(cert.SerialNumber.Bytes())]
+	return r != nil && r.entries[certificateID{canonicalName(cert.Issuer), string(cert.SerialNumber.Bytes())}]
 }
 
-// Serials returns the revoked serial numbers, in ascending order.
+// Serials returns the revoked serial numbers of all issuers, in ascending order.
 func (r *Revocations) Serials() (serials []*big.Int) {
-	for serial := range r.serials {
-		serials = append(serials, new(big.Int).SetBytes([]byte(serial)))
+	for entry := range r.entries {
+		serials = append(serials, new(big.Int).SetBytes([]byte(entry.serial)))
 	}
 	slices.SortFunc(serials, (*big.Int).Cmp)
 	return serials
 }
 
+// parseRevocations skips no damaged block, because the certificates that the block lists would be accepted.
 func parseRevocations(content []byte) (*Revocations, error) {
-	r, lists := &Revocations{serials: map[string]bool{}}, 0
-	standard := standardIn(content)
-	var faults []error
+	r, lists := &Revocations{entries: map[certificateID]bool{}}, 0
 	for _, b := range splitBlocks(content) {
 		if b.is("CERTIFICATE", "KEY") {
 			continue
 		}
-		list, err := x509.ParseRevocationList(asVersion2(b.der))
-		if err = cmp.Or(b.err, err); err != nil {
-			if standard(b) {
-				return nil, b.fault(err)
-			}
-			faults = append(faults, b.fault(err))
-			continue
+		if err := cmp.Or(b.err, r.add(b.der)); err != nil {
+			return nil, b.fault(err)
 		}
 		lists++
-		for _, entry := range list.RevokedCertificateEntries {
-			r.serials[string(entry.SerialNumber.Bytes())] = true
-		}
-		if next := list.NextUpdate; !next.IsZero() && (r.NextUpdate.IsZero() || next.Before(r.NextUpdate)) {
-			r.NextUpdate = next
-		}
 	}
 	if lists == 0 {
-		r = nil
+		return nil, errors.New("contains no PEM revocation list")
 	}
-	return r, outcome("revocation list", lists, faults)
+	return r, nil
+}
+
+// certificateIssuer is the extension that names the issuer of an entry and of the following entries (RFC 5280 §5.3.3).
+var certificateIssuer = asn1.ObjectIdentifier{2, 5, 29, 29}
+
+// add adds the entries of one list.
+func (r *Revocations) add(der []byte) error {
+	list, err := x509.ParseRevocationList(asVersion2(der))
+	if err != nil {
+		return err
+	}
+	issuer := canonicalName(list.Issuer)
+	for _, entry := range list.RevokedCertificateEntries {
+		if i := slices.IndexFunc(entry.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(certificateIssuer) }); i >= 0 {
+			var names struct {
+				Directory pkix.RDNSequence `asn1:"explicit,tag:4"`
+			}
+			if !decodes(entry.Extensions[i].Value, &names) {
+				return fmt.Errorf("the entry for the serial number %x doesn't name its issuer by a distinguished name", entry.SerialNumber)
+			}
+			var name pkix.Name
+			name.FillFromRDNSequence(&names.Directory)
+			issuer = canonicalName(name)
+		}
+		r.entries[certificateID{issuer, string(entry.SerialNumber.Bytes())}] = true
+	}
+	if next := list.NextUpdate; !next.IsZero() && (r.NextUpdate.IsZero() || next.Before(r.NextUpdate)) {
+		r.NextUpdate = next
+	}
+	return nil
 }
 
 // asVersion2 inserts the version field that a list of version 1 lacks (RFC 5280 §5.1), because

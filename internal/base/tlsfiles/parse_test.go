@@ -146,23 +146,22 @@ func TestRevocationFormats(t *testing.T) {
 	if _, err := x509.ParseRevocationList([]byte(derOf(v1))); !says(err, "unsupported crl version") {
 		t.Fatalf("the fixture is not of version 1: %v", err)
 	}
-	for name, c := range map[string]struct{ content, err string }{
-		"version 1":        {v1, ""},
-		"version 1 in DER": {derOf(v1), ""},
-		"version 2":        {v2, ""},
-		"base64":           {base64.StdEncoding.EncodeToString([]byte(derOf(v2))) + "\n", ""},
-		"UTF-16":           {powerShell(v2), ""},
-		"two lists":        {"\ufeff" + v2 + empty, ""},
-		"two lists in DER": {derOf(empty) + derOf(v2), ""},
-		"with its CA":      {fixture(t, "ca.crt") + v2, ""},
-		"one is cut off":   {v2 + empty[:60], "no END line"},
+	for name, content := range map[string]string{
+		"version 1":        v1,
+		"version 1 in DER": derOf(v1),
+		"version 2":        v2,
+		"base64":           base64.StdEncoding.EncodeToString([]byte(derOf(v2))) + "\n",
+		"UTF-16":           powerShell(v2),
+		"two lists":        "\ufeff" + v2 + empty,
+		"two lists in DER": derOf(empty) + derOf(v2),
+		"with its CA":      fixture(t, "ca.crt") + v2,
 	} {
-		list, err := ReadRevocations(tempFile(t, c.content))
-		if !says(err, c.err) || list.Has(certs[0]) || !list.Has(certs[1]) || list.NextUpdate.IsZero() {
+		list, err := ReadRevocations(tempFile(t, content))
+		if err != nil || list.Has(certs[0]) || !list.Has(certs[1]) || list.NextUpdate.IsZero() {
 			t.Errorf("%s: %+v, %v", name, list, err)
 		}
 	}
-	for _, content := range []string{"", "text", v2[:100], derOf(v2)[:50], derOf(fixture(t, "ca.crt")), v2 + strings.ReplaceAll(invalidCertificate, "CERTIFICATE", "X509 CRL")} {
+	for _, content := range []string{"", "text", v2[:100], v2 + empty[:60], derOf(v2)[:50], derOf(fixture(t, "ca.crt")), v2 + strings.ReplaceAll(invalidCertificate, "CERTIFICATE", "X509 CRL")} {
 		if list, err := ReadRevocations(tempFile(t, content)); list != nil || err == nil {
 			t.Errorf("%q: %+v, %v", content, list, err)
 		}
@@ -205,7 +204,7 @@ func FuzzRevoked(f *testing.F) {
 	f.Add([]byte(derOf(fixture(f, "v2.crl"))))
 	f.Add([]byte("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n"))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		if list, err := parseRevocations(content); (list == nil) != (err != nil && !errors.Is(err, ErrIncomplete)) {
+		if list, err := parseRevocations(content); (list == nil) != (err != nil) {
 			t.Errorf("%v, %v", list, err)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"weak"
 
@@ -27,8 +28,8 @@ type connections struct {
 }
 
 type connection struct {
-	conn  net.Conn            // beneath TLS
-	certs []*x509.Certificate // of the other side
+	conn   net.Conn              // beneath TLS
+	chains [][]*x509.Certificate // of the other side
 }
 
 // Track makes a later revocation of the other side's certificate close conn. It modifies config, which must be a result
@@ -42,19 +43,20 @@ func (s *Source) Track(conn net.Conn, config *tls.Config) {
 		if err := verify(state); err != nil {
 			return err
 		}
-		return s.connections.add(entry, state.PeerCertificates)
+		return s.connections.add(entry, chainsOf(&state))
 	}
 }
 
 // add checks the certificates again, because the list may have changed during the handshake.
-func (c *connections) add(entry *connection, certs []*x509.Certificate) error {
+func (c *connections) add(entry *connection, chains [][]*x509.Certificate) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	entry.certs = certs
+	entry.chains = chains
 	key := weak.Make(entry)
 	c.open[key] = struct{}{}
 	runtime.AddCleanup(entry, c.remove, key)
-	return checkRevocation(c.revoked, certs)
+	_, err := unrevoked(c.revoked, chains)
+	return err
 }
 
 func (c *connections) remove(key weak.Pointer[connection]) {
@@ -73,7 +75,7 @@ func (c *connections) enforce(revoked *tlsfiles.Revocations) {
 		if entry == nil {
 			continue
 		}
-		if reason := checkRevocation(revoked, entry.certs); reason != nil {
+		if _, reason := unrevoked(revoked, entry.chains); reason != nil {
 			delete(c.open, key)
 			go c.close(entry.conn, reason) // closing a relayed connection can block
 		}
@@ -86,12 +88,26 @@ func (c *connections) close(conn net.Conn, reason error) {
 	}
 }
 
-// checkRevocation checks all certificates that the other side has sent, as etcd does.
-func checkRevocation(revoked *tlsfiles.Revocations, certs []*x509.Certificate) error {
-	for _, cert := range certs {
-		if revoked.Has(cert) {
-			return fmt.Errorf("transport: certificate serial %x revoked", cert.SerialNumber.Bytes())
+// chainsOf returns the verified chains, or the other side's certificates if self-signed certificates are in use.
+func chainsOf(state *tls.ConnectionState) [][]*x509.Certificate {
+	if len(state.VerifiedChains) == 0 {
+		return [][]*x509.Certificate{state.PeerCertificates}
+	}
+	return state.VerifiedChains
+}
+
+// unrevoked returns the chains that have no revoked certificate, or an error with etcd's text if no chain remains. A chain
+// includes the CAs from the CA file, so a caller gains nothing by omitting a revoked CA from its handshake.
+func unrevoked(revoked *tlsfiles.Revocations, chains [][]*x509.Certificate) (good [][]*x509.Certificate, err error) {
+	for _, chain := range chains {
+		if i := slices.IndexFunc(chain, revoked.Has); i >= 0 {
+			err = fmt.Errorf("transport: certificate serial %x revoked", chain[i].SerialNumber.Bytes())
+		} else {
+			good = append(good, chain)
 		}
 	}
-	return nil
+	if len(good) == 0 {
+		return nil, err
+	}
+	return good, nil
 }

@@ -22,8 +22,10 @@ var errNotAllowed = errors.New("client certificate authentication failed")
 // which there are none with self-signed certificates. It also runs for resumed sessions, whose
 // chains were verified some time ago.
 func (s *Source) verify(g *generation, state *tls.ConnectionState) error {
-	if err := checkRevocation(g.Revoked, state.PeerCertificates); err != nil {
+	if good, err := unrevoked(g.Revoked, chainsOf(state)); err != nil {
 		return err
+	} else if len(state.VerifiedChains) > 0 {
+		state.VerifiedChains = good
 	}
 	if err := checkValidity(state.VerifiedChains, s.options.Now()); err != nil {
 		return err

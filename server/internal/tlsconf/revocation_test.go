@@ -1,0 +1,100 @@
+package tlsconf
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"math/big"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// numbered is a certificate with a chosen serial number. "openssl ca" numbers the certificates of every CA from 1000.
+type numbered struct {
+	*x509.Certificate
+	key ed25519.PrivateKey
+}
+
+// issueNumbered returns a self-signed certificate if issuer is nil.
+func issueNumbered(t *testing.T, issuer *numbered, name string, serial int64) *numbered {
+	public, key, _ := ed25519.GenerateKey(nil) // never fails
+	c := &numbered{key: key, Certificate: &x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(year),
+		IsCA: strings.HasSuffix(name, "CA"), BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}}
+	if issuer == nil {
+		issuer = c
+	}
+	der, err := x509.CreateCertificate(rand.Reader, c.Certificate, issuer.Certificate, public, issuer.key)
+	if err == nil {
+		c.Certificate, err = x509.ParseCertificate(der)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// list returns the CA's revocation list with one entry.
+func (c *numbered) list(t *testing.T, serial int64, extensions ...pkix.Extension) []byte {
+	entry := x509.RevocationListEntry{SerialNumber: big.NewInt(serial), RevocationTime: time.Now(), ExtraExtensions: extensions}
+	template := &x509.RevocationList{Number: big.NewInt(1), NextUpdate: time.Now().Add(year), RevokedCertificateEntries: []x509.RevocationListEntry{entry}}
+	der, err := x509.CreateRevocationList(rand.Reader, template, c.Certificate, c.key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return der
+}
+
+// spelled returns the CA with another form of its name.
+func (c numbered) spelled(name pkix.Name) *numbered {
+	c.Certificate = new(*c.Certificate)
+	c.Subject, c.RawSubject = name, nil
+	return &c
+}
+
+func TestRevocationByIssuerAndSerial(t *testing.T) {
+	root := issueNumbered(t, nil, "root CA", 1)
+	issuing := issueNumbered(t, root, "issuing CA", 1000)
+	retired, billing := issueNumbered(t, issuing, "retired", 1000), issueNumbered(t, issuing, "billing", 1001)
+	names, _ := asn1.Marshal([]asn1.RawValue{{Class: asn1.ClassContextSpecific, Tag: 4, IsCompound: true, Bytes: issuing.RawSubject}})
+	ofIssuing := pkix.Extension{Id: asn1.ObjectIdentifier{2, 5, 29, 29}, Critical: true, Value: names}
+	h := newTestCA(t)
+	files := h.issue("here", year)
+	files.CA, files.CRL = h.path("trusted.der"), h.path("list.der")
+	for name, c := range map[string]struct {
+		list    []byte
+		sent    []*numbered
+		revoked bool
+	}{
+		"the listed client":                    {issuing.list(t, 1000), []*numbered{retired, issuing}, true},
+		"its CA has the listed serial number":  {issuing.list(t, 1000), []*numbered{billing, issuing}, false},
+		"another CA lists its serial number":   {root.list(t, 1001), []*numbered{billing, issuing}, false},
+		"a revoked certificate in no chain":    {issuing.list(t, 1000), []*numbered{billing, retired}, false},
+		"its CA is revoked":                    {root.list(t, 1000), []*numbered{billing, issuing}, true},
+		"its CA is revoked, and is not sent":   {root.list(t, 1000), []*numbered{billing}, true},
+		"the list spells the name differently": {issuing.spelled(pkix.Name{CommonName: "Issuing  ca"}).list(t, 1001), []*numbered{billing}, true},
+		"the entry names the issuer":           {root.list(t, 1001, ofIssuing), []*numbered{billing}, true},
+	} {
+		for path, content := range map[string][]byte{files.CA: slices.Concat(root.Raw, issuing.Raw), files.CRL: c.list} {
+			if err := os.WriteFile(path, content, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		pair := &tls.Certificate{PrivateKey: c.sent[0].key}
+		for _, cert := range c.sent {
+			pair.Certificate = append(pair.Certificate, cert.Raw)
+		}
+		client := &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{*pair}}
+		err, _ := meet(t, source(t, Options{Files: files}).Server(), client)
+		if (err != nil) != c.revoked || err != nil && !strings.Contains(err.Error(), "revoked") {
+			t.Errorf("%s: %v; want revoked: %t", name, err, c.revoked)
+		}
+	}
+}
