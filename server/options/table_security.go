@@ -19,7 +19,7 @@ func clientTLS() []Option {
 			bind: text(func(c *server.Config) *string { return &tls(c).CertFile })},
 		{Name: "key-file", Key: key + "key-file", Help: "Private key for --cert-file.",
 			bind: text(func(c *server.Config) *string { return &tls(c).KeyFile })},
-		{Name: "client-cert-auth", Key: key + "client-cert-auth", Help: "Require clients to present a certificate.",
+		{Name: "client-cert-auth", Key: key + "client-cert-auth", Help: "Require clients to present a certificate at the https client URLs, of which there must be at least one.",
 			bind: truth(func(c *server.Config) *bool { return &tls(c).ClientCertAuth })},
 		{Name: "client-cert-file", Key: key + "client-cert-file",
 			Help: "Certificate that this member presents as a client; defaults to --cert-file.",

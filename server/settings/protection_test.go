@@ -48,7 +48,7 @@ func TestRestrictionsNeedACA(t *testing.T) {
 		{"https", TLS{ClientCertAuth: true, TrustedCAFile: "ca.crt"}, false},
 		{"https", TLS{AllowedCN: "a", TrustedCAFile: "ca.crt"}, false},
 		{"https", TLS{ClientCertAuth: true, AllowedHostname: "a"}, false},
-		{"http", TLS{ClientCertAuth: true}, false},
+		{"http", TLS{AllowedCN: "a"}, false},
 	} {
 		c.tls.CertFile = "member.crt"
 		urls := []*url.URL{{Scheme: c.scheme, Host: "192.0.2.1:1"}}

@@ -44,6 +44,11 @@ func (s *Settings) parseTLS() (err error) {
 	if u := firstTLS(s.ListenPeer); u != nil && !s.PeerTLS.Given() {
 		return fmt.Errorf("TLS key/cert (--peer-cert-file, --peer-key-file) must be provided for peer url %s with HTTPS scheme", u)
 	}
+	// The peer port needs no such rule: once clients are protected, that port admits only members, also without TLS.
+	if s.ClientTLS.ClientCertAuth && firstTLS(slices.Concat(s.ListenClient, s.ListenHTTP)) == nil {
+		return errors.New("--client-cert-auth is set, but no client URL has TLS, so clients would need no certificate: " +
+			"use https in --listen-client-urls and --advertise-client-urls, or remove --client-cert-auth")
+	}
 	return errors.Join(
 		s.ClientTLS.checkTrust("--", slices.Concat(s.ListenClient, s.ListenHTTP, s.ListenMetrics)),
 		s.PeerTLS.checkTrust("--peer-", s.ListenPeer),

@@ -52,7 +52,7 @@ func startingFiles(t *testing.T) []fileCase {
 		{name: "empty values", file: plainFile + "wal-dir:\ncors: ''\nlog-level: ~\ncipher-suites: []\nclient-transport-security:\npeer-transport-security: {}\nnonsense:\n"},
 		{name: "numbers and booleans of templates", file: plainFile + "quota-backend-bytes: 8.589934592e+09\nmax-txn-ops: 1_000\nsnapshot-count: 0x100\npre-vote: yes\nenable-pprof: Off\nproxy: off\n"},
 		{name: "folded list", file: edited("m1=PEER", ">-\n  m1=PEER,")},
-		{name: "merged section with an override", file: plainFile + "client-transport-security: &tls {auto-tls: false, client-cert-auth: true}\npeer-transport-security:\n  <<: *tls\n  client-cert-auth: false\n"},
+		{name: "merged section with an override", file: plainFile + "peer-transport-security: &tls {auto-tls: false, client-cert-auth: true}\nclient-transport-security:\n  <<: *tls\n  client-cert-auth: false\n"},
 		{name: "older keys", file: plainFile + "enable-v2: 'true'\ndebug: false\nlog-output: stderr\nexperimental-initial-corrupt-check: 'true'\nexperimental-compaction-batch-limit: '500'\nexperimental-watch-progress-notify-interval: 5s\n"},
 		{name: "variables that repeat the file", file: plainFile, env: []string{"ETCD_NAME=m1", "ETCD_DATA_DIR=state", "ETCD_PORT=tcp://etcd:2379"}},
 	}

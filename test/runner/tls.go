@@ -21,7 +21,9 @@ func (t *Trial) InstallCertificates(newPairs bool, ns ...int) {
 			if !hasValue {
 				value = "true"
 			}
-			t.Set(flag, value, n)
+			if flag != "client-cert-auth" || strings.Contains(t.Member(n).flags["listen-client-urls"], "https:") { // Holdfast would refuse to start
+				t.Set(flag, value, n)
+			}
 		}
 	}
 	if newPairs {
@@ -34,12 +36,12 @@ func HTTPS(url string) string { return strings.Replace(url, "http:", "https:", 1
 
 // UseTLS configures new members with mutual TLS for peers and clients.
 func (t *Trial) UseTLS(ns ...int) {
-	t.InstallCertificates(true, ns...)
 	for _, n := range ns {
 		for _, flag := range []string{"listen-peer-urls", "initial-advertise-peer-urls", "listen-client-urls", "advertise-client-urls"} {
 			t.Set(flag, HTTPS(t.Member(n).flags[flag]), n)
 		}
 	}
+	t.InstallCertificates(true, ns...)
 }
 
 // BootWithTLS is UseTLS followed by Boot.
