@@ -34,6 +34,9 @@ type ImportOptions struct {
 	Unchecked bool
 	// RaiseRevision raises the last revision by so much and compacts there. 0: no.
 	RaiseRevision uint64
+	// SkipRevisions makes Import raise the revision as Restore does. Set it if clients may have seen later revisions than
+	// the file's, as with a backup.
+	SkipRevisions bool
 	// AllowFewerMembers accepts a new cluster that is smaller than the member's former cluster.
 	AllowFewerMembers bool
 	// AllowMissingWrites accepts a file that may lack writes that etcd has acknowledged.
@@ -44,6 +47,14 @@ type ImportOptions struct {
 	Progress io.Writer
 	// Point, if not nil, supplies the data. The file name is then the name of the archive.
 	Point *ArchivePoint
+}
+
+// command returns the command that Import performs.
+func (o ImportOptions) command() string {
+	if o.SkipRevisions {
+		return snapshotRestoreCommand
+	}
+	return importCommand
 }
 
 // ArchivePoint is a state that was replayed from the archive of a continuous backup.
@@ -64,6 +75,6 @@ type ArchivePoint struct {
 // all of them, and members of different clusters refuse each other.
 // After an interrupted call, Start refuses the directory until the call is repeated.
 func Import(cfg settings.Config, file string, o ImportOptions) (Imported, error) {
-	r, err := install(importCommand, cfg, file, o)
+	r, err := install(o.command(), cfg, file, o)
 	return r.Imported, err
 }

@@ -67,7 +67,7 @@ func (in *installation) checkNewerEtcd(got *Imported) error {
 	if shellPath(f.Database()) == shellPath(in.file) {
 		return nil
 	}
-	warning, err := in.consent(f.newerEtcd(got.Revision), "to migrate all writes, import the stopped leader's member/snap/db into another --data-dir")
+	warning, err := in.consent(f.newerEtcd(got.Revision-in.raise), "to migrate all writes, import the stopped leader's member/snap/db into another --data-dir")
 	got.addWarning(warning)
 	return err
 }

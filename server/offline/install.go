@@ -23,10 +23,11 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// The commands that install a snapshot file. Only restore replaces existing data.
+// The commands that install a snapshot file. Only import keeps the revisions, and only restore replaces existing data.
 const (
-	importCommand  = "import"
-	restoreCommand = "restore"
+	importCommand          = "import"
+	snapshotRestoreCommand = "snapshot restore"
+	restoreCommand         = "restore"
 )
 
 // installation turns a snapshot file into a member's data:
@@ -44,11 +45,12 @@ type installation struct {
 	fs            disk.FS
 	dirs          datadir.Dirs
 	place         datadir.Place // receives the data
-	revisionFloor int64         // of a restore; see revision.go
+	revisionFloor int64         // unused by import; see revision.go
 	raise         int64         // what read has added to the snapshot's revision
 }
 
 func install(command string, cfg settings.Config, file string, o ImportOptions) (r Restored, err error) {
+	cfg.ClientTLS.ClientCertAuth = false // a job may inherit this variable, but not the member's client URLs
 	in, err := newInstallation(command, cfg, file, o)
 	if err != nil {
 		return r, err
@@ -159,7 +161,7 @@ func (in *installation) run() (r Restored, err error) {
 	if err := recovery.CompleteReplacement(in.fs, in.place.List()...); err != nil {
 		return r, err
 	}
-	if in.command == importCommand && !repeated {
+	if in.command != restoreCommand && !repeated {
 		if err := in.checkEmpty(); err != nil {
 			return r, err
 		}
@@ -219,6 +221,7 @@ func (in *installation) checkEmpty() error {
 // prepareWithFloor is prepare, with the revision floor that a restore needs.
 func (in *installation) prepareWithFloor() (r Restored, err error) {
 	if in.command != restoreCommand {
+		in.revisionFloor = RevisionFloor(time.Now()) // there is no earlier data
 		if r.Imported, err = in.prepare(); err == nil {
 			err = in.checkNewerEtcd(&r.Imported)
 		}
@@ -298,7 +301,7 @@ func (in *installation) build(database string, member, cluster uint64, initial r
 	c := replica.DefaultConfig()
 	c.FS, c.Dir, c.LogDir, c.Rand = in.fs, recovery.Prepared(in.place.Files), recovery.Prepared(in.place.WAL), machine.NewRand()
 	c.Member, c.Cluster, c.Initial = raft.NodeID(member), settings.ImportedClusterID(cluster, content.Hash()), initial
-	if in.command == restoreCommand {
+	if in.command != importCommand {
 		c.Initial.Lineage = raft.Lineage{Origin: raft.Restored, RevisionFloor: uint64(in.revisionFloor)}
 	}
 	in.progress("writing the data directory (3/3)")
@@ -312,7 +315,7 @@ func (in *installation) build(database string, member, cluster uint64, initial r
 // read returns the content of a database, and the part of its summary that doesn't depend on the member.
 func (in *installation) read(database string, withoutValues bool) (*state.Import, Imported, error) {
 	o := interchange.Options{Raise: int64(in.options.RaiseRevision), WithoutValues: withoutValues}
-	if o.Raise == 0 && in.command == restoreCommand {
+	if o.Raise == 0 && in.command != importCommand {
 		revision, err := interchange.LastChange(database)
 		if err != nil {
 			return nil, Imported{}, in.unreadable(err)

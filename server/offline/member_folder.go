@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/recovery"
@@ -83,9 +84,9 @@ func (s Startup) moveIntoFolder(f memberFolder, state datadir.State, restore dat
 	var build func() error
 	switch state {
 	case datadir.EtcdOnly:
-		build = func() error { return s.importDatabase(f, f.Database(), restore) }
-	case datadir.Seeded:
-		build = func() error { return s.importDatabase(f, f.Seed(), restore) }
+		build = func() error { return s.importDatabase(f, snapshotRestoreCommand, f.Database(), restore) }
+	case datadir.Seeded: // peers may have the whole directory of the same restore, which has the file's revision
+		build = func() error { return s.importDatabase(f, importCommand, f.Seed(), restore) }
 	}
 	hadOlderData := len(f.OlderNames()) > 0
 	moved, err := f.Move(state, build)
@@ -109,10 +110,11 @@ func (s Startup) moveIntoFolder(f memberFolder, state datadir.State, restore dat
 }
 
 // importDatabase builds new data from a database that a snapshot restore has left in the folder.
-func (s Startup) importDatabase(f memberFolder, database string, restore datadir.Restore) error {
+func (s Startup) importDatabase(f memberFolder, command, database string, restore datadir.Restore) error {
 	defer debug.FreeOSMemory() // the member is about to load the same data again
 	s.Log.Info("importing the restored database", "file", database)
-	in := installation{command: importCommand, file: database, set: f.set, fs: f.FS, place: f.Folder, options: ImportOptions{RaiseRevision: restore.Raise}}
+	in := installation{command: command, file: database, set: f.set, fs: f.FS, place: f.Folder, options: ImportOptions{RaiseRevision: restore.Raise}}
+	in.revisionFloor = RevisionFloor(time.Now())
 	got, err := in.build(database, restore.Member, restore.Cluster, restore.Initial)
 	if err != nil {
 		return fmt.Errorf("import the restored database: %w", err)

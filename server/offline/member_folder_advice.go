@@ -30,8 +30,7 @@ func refuseFolder(d datadir.Dirs, state datadir.State) error {
 			"to serve the folder's data, run `%s`; to serve the other data, run `rm -f %[6]s && mv %[2]s %[5]s`",
 			ErrMemberFolder, folder, shellPath(d.Data), moveCommand(d.Data, d.OlderNames(), d.FreeName(d.Data, "older-")), shellPath(d.FreeName(d.Data, "member-")), shellPath(d.Record()))
 	case datadir.Nested:
-		return fmt.Errorf("%w: %s has restored data, but the member's data is in %s; to serve the restored data, repeat the restore into the data directory above that folder; "+
-			"to serve the member's data, run `mv %[2]s %[4]s`", ErrMemberFolder, shellPath(filepath.Join(d.Folder.Files, "member")), folder, shellPath(d.FreeName(d.Folder.Files, "etcd-")))
+		return refuseNested(d)
 	case datadir.FolderOnly:
 		return fmt.Errorf("%w: %s is from release 0.10 or older, which stored the data next to that folder; copy or mount that whole data directory; to start empty, run `rm %s`",
 			ErrMemberFolder, folder, shellPath(d.Marker()))
@@ -43,9 +42,28 @@ func refuseFolder(d datadir.Dirs, state datadir.State) error {
 	return nil
 }
 
+// refuseNested returns the error for a folder inside the folder. Its commands never move the outer folder, which may be a mount point.
+func refuseNested(d datadir.Dirs) error {
+	folder, nested := d.Folder.Files, filepath.Join(d.Folder.Files, "member")
+	names, _ := d.FS.List(nested) // Examine has listed the directory
+	serve := moveInto(nested, names, folder) + " && rmdir " + shellPath(nested)
+	own, _ := d.FS.List(folder)
+	own = slices.DeleteFunc(own, func(name string) bool { return name == "member" || name == "lost+found" })
+	if len(own) > 0 {
+		serve = moveCommand(folder, own, d.FreeName(d.Data, "member-")) + " && " + serve
+	}
+	return fmt.Errorf("%w: %s has copied or restored data, but the member uses only %s; to start without that data, run `mv %[2]s %[4]s`; to serve that data, run `%s`",
+		ErrMemberFolder, shellPath(nested), shellPath(folder), shellPath(d.FreeName(folder, "etcd-")), serve)
+}
+
 // moveCommand returns the command that moves files from one directory to a new directory.
 func moveCommand(from string, names []string, to string) string {
-	command := "mkdir " + shellPath(to) + " && mv"
+	return "mkdir " + shellPath(to) + " && " + moveInto(from, names, to)
+}
+
+// moveInto returns the command that moves files from one directory to an existing directory.
+func moveInto(from string, names []string, to string) string {
+	command := "mv"
 	for _, name := range names {
 		command += " " + shellPath(filepath.Join(from, name))
 	}

@@ -26,8 +26,8 @@ import (
 // Revisions of the test data.
 const (
 	emptyRevision    = 1
-	restoredRevision = 2 // of etcd's folder "restored"
-	olderRevision    = 3 // of etcd's folder "stopped", from which the older layout is made
+	restoredRevision = 2 + 1e9 // of etcd's folder "restored", after the start has raised it
+	olderRevision    = 3       // of etcd's folder "stopped", from which the older layout is made
 )
 
 type moveCase struct {

@@ -105,12 +105,14 @@ func (m *folderMember) notice(want string) {
 	}
 }
 
-// follow runs advice that consists of rm, mkdir and mv.
+// follow runs advice that consists of rm, rmdir, mkdir and mv.
 func (m *folderMember) follow(advice string) {
 	m.Helper()
 	for command := range strings.SplitSeq(advice, " && ") {
 		var err error
 		switch words := strings.Fields(strings.ReplaceAll(command, "'", "")); words[0] {
+		case "rmdir":
+			err = os.Remove(words[1])
 		case "rm":
 			err = os.RemoveAll(words[len(words)-1])
 		case "mkdir":
@@ -221,6 +223,31 @@ var folderStories = map[string]func(m *folderMember){
 			noError(m.T, os.CopyFS(m.Folder.Files, os.DirFS(saved)))
 			m.serves("old", "new")
 		}
+	},
+	"copy into an existing, empty folder": func(m *folderMember) {
+		saved := filepath.Join(m.TempDir(), "member")
+		noError(m.T, os.CopyFS(filepath.Join(saved, "member"), os.DirFS(m.Folder.Files)))
+		m.removeFolder()
+		noError(m.T, os.Rename(saved, m.Folder.Files))
+		m.notice(filepath.Join("member", "member"))
+		m.follow(m.refuses(offline.ErrMemberFolder)[1])
+		m.serves("old", "new")
+	},
+	"copy into a folder that has data": func(m *folderMember) {
+		saved := filepath.Join(m.TempDir(), "member")
+		noError(m.T, os.CopyFS(saved, os.DirFS(m.Folder.Files)))
+		m.serves("old", "new")
+		for advice, want := range []string{"new", "old"} {
+			noError(m.T, os.CopyFS(filepath.Join(m.Folder.Files, "member"), os.DirFS(saved)))
+			m.follow(m.refuses(offline.ErrMemberFolder)[advice])
+			m.serves(want, "newer")
+		}
+	},
+	"etcdutl's folder inside an empty folder": func(m *folderMember) {
+		m.removeFolder()
+		noError(m.T, os.CopyFS(filepath.Join(m.Folder.Files, "member"), os.DirFS(etcdFolder("restored"))))
+		m.follow(m.refuses(offline.ErrMemberFolder)[1])
+		m.serves("v", "new")
 	},
 	"restore job after a recovery": func(m *folderMember) {
 		_, err := offline.Recover(m.dirs(), offline.RecoverOptions{})

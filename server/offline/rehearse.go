@@ -17,7 +17,7 @@ import (
 // If the file is usable, but Import would refuse the directories, the cluster's size or missing writes,
 // RehearseImport returns both the summary and that error.
 func RehearseImport(cfg settings.Config, file string, o ImportOptions) (got Imported, err error) {
-	in, err := newInstallation(importCommand, cfg, file, o)
+	in, err := newInstallation(o.command(), cfg, file, o)
 	if err != nil {
 		return got, err
 	}

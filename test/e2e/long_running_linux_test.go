@@ -307,8 +307,12 @@ func (s *stage) play(t *testing.T, event string) {
 	}
 	if strings.HasPrefix(event, "restore") {
 		must(0, os.RemoveAll(m.DataDir))(t)
-		tool(t, etcdutl(t), "snapshot", "restore", s.snapshot, "--name="+m.Name, "--data-dir="+m.DataDir,
-			"--initial-advertise-peer-urls="+m.PeerURL, "--initial-cluster="+m.Name+"="+m.PeerURL, "--initial-cluster-token=proc")
+		restore := []string{serverBinary, "import"} // the harder case, in which revisions repeat
+		if serverBinary == etcdBinary {
+			restore = []string{etcdutl(t), "snapshot", "restore"}
+		}
+		tool(t, restore[0], append(restore[1:], s.snapshot, "--name="+m.Name, "--data-dir="+m.DataDir,
+			"--initial-advertise-peer-urls="+m.PeerURL, "--initial-cluster="+m.Name+"="+m.PeerURL, "--initial-cluster-token=proc")...)
 	}
 	must(0, m.Restart(patient(t)))(t)
 	s.write(t, "k", "current", 1)

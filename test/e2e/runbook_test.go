@@ -2,14 +2,18 @@ package e2e
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
@@ -60,8 +64,8 @@ func TestStartAfterEtcdutlRestore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			source := startBinary(t, c.source, 1).Endpoints()[0]
-			from := richHistory(t, connect(t, source))
-			file, want := save(t, source), fingerprint(t, source, from)
+			richHistory(t, connect(t, source))
+			file, want := save(t, source), currentKeys(t, source)
 			revision := must(connect(t, source).Get(patient(t), "k03"))(t).Header.Revision
 			cluster := prepared(t, serverBinary, c.members, func(_ *proc.Member, flags []string) {
 				tool(t, utl, append(append(append([]string{"snapshot", "restore", file}, flags...), c.restore...), c.both...)...)
@@ -71,7 +75,11 @@ func TestStartAfterEtcdutlRestore(t *testing.T) {
 			cluster.StartAllForTest(t)
 			if c.both != nil {
 				revision += 1000000
-			} else if got := fingerprint(t, cluster.Endpoints()[2], from); got != want {
+			}
+			if serverBinary != etcdBinary {
+				revision = raisedRevision(t, cluster, revision)
+			}
+			if got := currentKeys(t, cluster.Endpoints()[c.members-1]); got != want {
 				t.Errorf("restored:\n%s\nsource:\n%s", got, want)
 			}
 			put := must(connect(t, cluster.Endpoints()...).Put(patient(t), "k03", "later"))(t)
@@ -91,24 +99,70 @@ func TestStartAfterEtcdutlRestore(t *testing.T) {
 	}
 }
 
-// The usual script restores elsewhere, and moves only the member folder. A cluster may mix that with whole directories.
+// currentKeys describes every key, with its value, revisions and lease.
+func currentKeys(t *testing.T, endpoint string) string {
+	return fmt.Sprint(must(connect(t, endpoint).Get(patient(t), "\x00", clientv3.WithFromKey()))(t).Kvs)
+}
+
+// raisedRevision returns the revision of a restored cluster, which must be the same at all members, and far above an earlier revision.
+func raisedRevision(t *testing.T, cluster *proc.Cluster, earlier int64) int64 {
+	t.Helper()
+	var revisions []int64
+	for _, endpoint := range cluster.Endpoints() {
+		revisions = append(revisions, must(connect(t, endpoint).Get(patient(t), "any"))(t).Header.Revision)
+	}
+	if slices.Min(revisions) != slices.Max(revisions) || revisions[0] < earlier+1e6 {
+		t.Fatalf("the members are at the revisions %d, after %d", revisions, earlier)
+	}
+	return revisions[0]
+}
+
+// The usual script restores elsewhere, and moves only the member folder. A cluster may mix that with whole directories, and
+// with the other commands that restore.
 func TestSnapshotRestoreThenMoveMemberFolder(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
 	source := startBinary(t, serverBinary, 1).Endpoints()[0]
 	from := richHistory(t, connect(t, source))
-	file, want := save(t, source), fingerprint(t, source, from)
-	cluster := prepared(t, serverBinary, 2, func(_ *proc.Member, flags []string) {
-		tool(t, serverBinary, append([]string{"snapshot", "restore", file}, flags...)...)
+	file, want := save(t, source), currentKeys(t, source)
+	commands := map[string][]string{
+		"n1": {serverBinary, "snapshot", "restore"}, "n2": {etcdutl(t), "snapshot", "restore"}, "n3": {serverBinary, "restore"},
+	}
+	cluster := prepared(t, serverBinary, 3, func(m *proc.Member, flags []string) {
+		tool(t, commands[m.Name][0], slices.Concat(commands[m.Name][1:], []string{file}, flags)...)
 	})
 	dir := cluster.Members[0].DataDir
 	check(t, os.Rename(dir, dir+".restored"))
 	check(t, os.Mkdir(dir, 0o700))
 	check(t, os.Rename(filepath.Join(dir+".restored", "member"), filepath.Join(dir, "member")))
 	cluster.StartAllForTest(t)
+	raisedRevision(t, cluster, from)
 	for _, endpoint := range cluster.Endpoints() {
-		if got := fingerprint(t, endpoint, from); got != want {
+		if got := currentKeys(t, endpoint); got != want {
 			t.Errorf("restored:\n%s\nsource:\n%s", got, want)
+		}
+	}
+}
+
+// A watcher that resumes after a restore job must learn of the restore, also if the job restores the same file again.
+func TestRestoreJobCancelsWatches(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	m := startBinary(t, serverBinary, 1).Members[0]
+	file := save(t, m.ClientURL)
+	for _, program := range []string{serverBinary, serverBinary, etcdutl(t), etcdutl(t)} {
+		seen := must(connect(t, m.ClientURL).Put(patient(t), "k", "lost"))(t).Header.Revision
+		check(t, m.Stop(poll.Limit))
+		check(t, os.RemoveAll(m.DataDir))
+		tool(t, program, "snapshot", "restore", file, "--data-dir="+m.DataDir, "--name="+m.Name,
+			"--initial-cluster="+m.Name+"="+m.PeerURL, "--initial-advertise-peer-urls="+m.PeerURL)
+		check(t, m.Restart(patient(t)))
+		c := connect(t, m.ClientURL)
+		if put := must(c.Put(patient(t), "k", "new"))(t); put.Header.Revision <= seen {
+			t.Fatalf("%s: a write has the revision %d, after %d", program, put.Header.Revision, seen)
+		}
+		if got := <-c.Watch(patient(t), "k", clientv3.WithRev(seen+1)); got.CompactRevision <= seen {
+			t.Fatalf("%s: the watch got %+v, want a compaction", program, got)
 		}
 	}
 }

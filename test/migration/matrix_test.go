@@ -93,7 +93,7 @@ func migrate(t *testing.T, source *cluster, adjustments int) *cluster {
 	}
 	database := databaseOf(source.stop())
 	ours := source.restored(holdfast, snapshot)
-	ours.expect("restored with etcdutl", want)
+	ours.expectRestored(want)
 	check(t, ours.KillAll())
 	ours, out := source.successor(holdfast, holdfast, "import", database, "--skip-hash-check")
 	if got := strings.Count(out, "warning: adjusted"); got != adjustments {

@@ -38,6 +38,33 @@ func (c *cluster) expect(stage string, want facts) {
 	c.t.Logf("%s: %d facts agree", stage, len(want))
 }
 
+// expectRestored is expect for a restore by Holdfast, which keeps only the last revision's keys, at a higher revision.
+func (c *cluster) expectRestored(source facts) {
+	c.t.Helper()
+	var oldest, last int64
+	revisions := source[slices.IndexFunc(source, func(fact string) bool { return strings.HasPrefix(fact, "revisions ") })]
+	must(fmt.Sscanf(revisions, "revisions %d to %d", &oldest, &last))(c.t)
+	client := c.root(c.Members[0])
+	defer client.Close()
+	raised := must(client.Get(patient(c.t), "any"))(c.t).Header.Revision
+	if raised <= last {
+		c.t.Fatalf("the restore at revision %d continues at %d", last, raised)
+	}
+	var want facts
+	for _, fact := range source {
+		key, current := strings.CutPrefix(fact, fmt.Sprintf("at %d: ", last))
+		switch word, _, _ := strings.Cut(fact, " "); {
+		case current:
+			want.add("at %d: %s", raised, key)
+		case word == "revisions":
+			want.add("revisions %d to %[1]d", raised)
+		case word != "at" && word != "PUT" && word != "DELETE":
+			want = append(want, fact)
+		}
+	}
+	c.expect("restored with etcdutl", want)
+}
+
 func (c *cluster) observeMember(m *proc.Member) (f facts) {
 	c.t.Helper()
 	t, ctx, client := c.t, patient(c.t), c.root(m)

@@ -13,9 +13,11 @@ import (
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
 
-// newImport takes the flags of "etcdutl snapshot restore".
-func newImport() *cobra.Command {
-	var f snapshotFlags
+func newImport() *cobra.Command { return importWith(offline.ImportOptions{}) }
+
+// importWith returns an import with preset options. The command takes the flags of "etcdutl snapshot restore".
+func importWith(options offline.ImportOptions) *cobra.Command {
+	f := snapshotFlags{options: options}
 	var markCompacted, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "import FILE [flags of serve]",
@@ -37,8 +39,8 @@ Run the command once for each member, with the same FILE, --initial-cluster and
 created from different files, or from no file, refuse each other.
 
 Clients of the old cluster, such as Kubernetes, may have seen higher revisions than
-FILE contains. --bump-revision with --mark-compacted raises the revision above those,
-which makes the clients restart their watches and reload their caches.`,
+FILE contains. In that case use "holdfast restore", which raises the revision above those,
+so that the clients restart their watches and reload their caches.`,
 		Example: `  etcdctl snapshot save backup.db
   holdfast import backup.db --dry-run
   holdfast import backup.db --data-dir /var/lib/holdfast

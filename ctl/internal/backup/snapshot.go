@@ -13,8 +13,16 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/offline/interchange"
 )
+
+const snapshotRestoreHelp = `Create a member's data directory from FILE, with the flags of "holdfast import". Run the
+command once for each member, with the same FILE, --initial-cluster and --initial-cluster-token.
+
+Like "holdfast restore", the command raises the revision far above those that clients have
+seen, and compacts there, so clients restart their watches and reload their caches. To keep
+the revisions and the history, as in a migration, use "holdfast import".`
 
 // newSnapshot returns etcdctl's hidden command snapshot. Many runbooks still use status and restore, which etcd 3.6
 // has only in etcdutl.
@@ -41,8 +49,9 @@ func newSnapshot() *cobra.Command {
 	format := status.Flags().StringP("write-out", "w", "simple", "output format: simple, table, json or fields")
 	status.Flags().StringVarP(format, "output", "o", f.Output, "same as --write-out")
 	status.RunE = cli.Run(func(cmd *cobra.Command, args []string) error { return printStatus(cmd, args[0], *format) })
-	restore := newImport()
-	restore.Use = "restore FILE [flags of serve]"
+	restore := importWith(offline.ImportOptions{SkipRevisions: true})
+	restore.Use, restore.Short = "restore FILE [flags of serve]", "Restore a snapshot into an empty data directory"
+	restore.Long, restore.Example = snapshotRestoreHelp, "  holdfast snapshot restore backup.db --data-dir /var/lib/holdfast"
 	cmd.AddCommand(save, status, restore)
 	return cmd
 }

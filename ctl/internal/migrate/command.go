@@ -25,7 +25,7 @@ reads, watches and keep-alives continue. /health and /readyz fail meanwhile.
 
   1. check     on every machine, with the member's settings (only towards Holdfast)
   2. prepare   fences the old cluster, and saves DIR/snapshot.db
-  3.           on every machine: holdfast import, or etcdutl snapshot restore, of that file
+  3.           on every machine: holdfast import of that file (towards etcd: etcdutl snapshot restore)
   4. confirm   verifies that the old cluster still equals the snapshot; then, on every
                machine at once, kill the old member, and start the new member
   5. finish    compares the new cluster with the old cluster, and allows writes

@@ -31,7 +31,7 @@ const (
 	EtcdBeside
 	// TwoLayouts: each layout has data.
 	TwoLayouts
-	// Nested: a restore with the settings of a rollback has put another folder into the folder.
+	// Nested: a copy, or a restore with the settings of a rollback, has put another folder into the folder.
 	Nested
 	// FolderOnly: a folder of the older layout was copied without the data.
 	FolderOnly
@@ -47,12 +47,12 @@ func (d Dirs) Examine() (State, error) {
 	switch {
 	case d.has(d.Folder.Files, moveNote):
 		return Moving, nil
+	case d.hasNestedFolder():
+		return Nested, nil
 	case d.Folder.Files != d.Data && !d.ownsFolder():
 		return d.examineOtherFolder()
 	case d.isOlder() && (d.hasDefaultWAL() || HasSnapshots(d.FS, d.Folder.Files)):
 		return TwoLayouts, nil
-	case d.hasNestedRestore():
-		return Nested, nil
 	case d.hasDatabase() && d.databaseHasData():
 		return EtcdBeside, nil
 	case d.isOlder():
@@ -91,8 +91,8 @@ func (d Dirs) examineOtherFolder() (State, error) {
 	return Ready, nil
 }
 
-// hasNestedRestore examines the folder as the data directory of the older layout, which it is during a rollback.
-func (d Dirs) hasNestedRestore() bool {
+// hasNestedFolder examines the folder as the data directory of the older layout, which it is during a rollback.
+func (d Dirs) hasNestedFolder() bool {
 	rolledBack := Dirs{FS: d.FS, Data: d.Folder.Files, Folder: Place{d.in("member"), d.Folder.WAL}, Older: d.Folder}
 	if !d.isDir(rolledBack.Folder.Files) {
 		return false
