@@ -144,7 +144,7 @@ func checkRunbooks(t *testing.T, root fs.FS) {
 }
 
 // manualPath matches a path in the manual's own folders, and a page in the folders of the code.
-var manualPath = regexp.MustCompile(`(?:^|[^\w/.-]|\\n|` + docDir + `/)((?:docs|deploy|examples)/[\w./-]*\w|(?:sim|bench|course|internal)/[\w/-]+\.md|(?:DESIGN|CONTRIBUTING|SECURITY)\.md)`)
+var manualPath = regexp.MustCompile(`(?:^|[^\w/.-]|\\n|` + docDir + `/)((?:docs|deploy|examples)/[\w./-]*\w|(?:sim|bench|course|internal|test)/[\w/-]+\.md|(?:DESIGN|CONTRIBUTING|SECURITY)\.md)`)
 
 // printedPaths returns the paths in the program's strings, embedded files and deployment files, each with a file that names it.
 func printedPaths(t *testing.T) map[string]string {

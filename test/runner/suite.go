@@ -1,6 +1,6 @@
 // Package runner performs the same steps on real clusters of Holdfast and of etcd, for the subcommands of
-// test/trials. It needs no privileges, and its proxies need Linux. Each subcommand
-// lists its flags with -h, and its make target passes them on, as in make procedures ARGS='-run ^restore -v'.
+// test/trials. It needs no privileges, and its proxies need Linux. Each subcommand lists its flags with -h, and its make
+// target passes them on, as in make procedures ARGS='-run ^restore -v'.
 //
 // After the last step, a member serves if within 30 seconds it accepts a write and returns every acknowledged key in a
 // linearizable and a local read; a Holdfast member must also vote. Two seconds later it must do so again. After a

@@ -77,13 +77,16 @@ func read(entry *zip.File) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// cutPackage returns nil for a package that nobody outside can import.
+// systemTests is the prefix of the packages that are importable only because the tree shows them at its top level.
+const systemTests = "github.com/holdfast-db/holdfast/test/"
+
+// cutPackage returns nil for a package that nobody outside can import, and for a system test.
 func cutPackage(path string, data []byte) ([]byte, error) {
 	full, err := gcexportdata.Read(bytes.NewReader(data), token.NewFileSet(), map[string]*types.Package{}, path)
 	if err != nil {
 		return nil, err
 	}
-	if full.Name() == "main" || strings.Contains(path+"/", "/internal/") {
+	if full.Name() == "main" || strings.Contains(path+"/", "/internal/") || strings.HasPrefix(path, systemTests) {
 		return nil, nil
 	}
 	if exportsGenerics(full) {

@@ -29,7 +29,7 @@ func WithConnection(cmd *cobra.Command, f *conn.Flags, next string, further ...s
 	return next
 }
 
-// RefusalWithConnection is withConnection for the text of an error, which may be nil.
+// RefusalWithConnection is WithConnection for the text of an error, which may be nil.
 func RefusalWithConnection(cmd *cobra.Command, f *conn.Flags, err error) error {
 	if err == nil {
 		return nil

@@ -23,7 +23,7 @@ func NotesWriter(out *cli.Printer, stderr io.Writer) io.Writer {
 	return io.Discard
 }
 
-// IsScreen reports whether w is a terminal. Unlike cli.IsTerminal, isScreen excludes the null device. A note that appears
+// IsScreen reports whether w is a terminal. Unlike cli.IsTerminal, IsScreen excludes the null device. A note that appears
 // at every run needs a screen, because scripts that use 2>&1 would read that note as a part of the result.
 func IsScreen(w io.Writer) bool {
 	f, ok := w.(*os.File)
