@@ -85,8 +85,9 @@ func screen(t *testing.T, command, input string) string {
 		text += lines.Text() + "\n"
 	}
 	cancel()
-	if err := <-done; !strings.Contains(text, "title") {
-		t.Errorf("%s: %v, after %q", command, err, text)
+	commandErr := <-done
+	if !strings.Contains(text, "title") {
+		t.Errorf("%s: %v, after %q", command, commandErr, text)
 	}
 	return text
 }
