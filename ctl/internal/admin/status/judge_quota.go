@@ -11,7 +11,7 @@ import (
 
 const ifOwnData = "; if the member's own data fills the disk, delete keys and compact, or enlarge the volume"
 
-// EffectiveSpace returns the use of the quota. etcd and release 0.10 report only the size and the quota.
+// EffectiveSpace returns the use of the quota. Without a health report, as from etcd, only the size and the quota are known.
 func (r *Row) EffectiveSpace() reason.Space {
 	if r.Space != nil {
 		return *r.Space

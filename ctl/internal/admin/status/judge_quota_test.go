@@ -20,7 +20,7 @@ func TestQuotaAdvice(t *testing.T) {
 	type edit = func(*Row)
 	ofA, ofC := noting("memberID:1 alarm:NOSPACE"), noting("memberID:3 alarm:NOSPACE")
 	down := silent(errors.New("nobody listens"))
-	oldLeader := func(r *Row) { r.Role, r.DBBytes, r.quota, r.Space = "leader", r.Space.Used+10, 1000, nil }
+	unreported := func(r *Row) { r.Role, r.DBBytes, r.quota, r.Space = "leader", r.Space.Used+10, 1000, nil }
 	for name, tt := range map[string]struct {
 		all  []edit
 		c    edit   // of the third member only
@@ -34,8 +34,8 @@ func TestQuotaAdvice(t *testing.T) {
 		"etcd": {all: []edit{func(r *Row) { r.DBBytes, r.quota = 900, 1000 }},
 			want: "quota is used (90%); writes stop at 100% → see what"},
 
-		"0.10 is the fullest":         {all: []edit{using(850, 750)}, c: oldLeader, want: "(86%), of which 750 B is history; at the recent rate and without a compaction, writes stop in about 3 hours → discard the history"},
-		"0.10 is full":                {all: []edit{using(980, 900), ofC}, c: oldLeader, want: disarm},
+		"the fullest has no report":   {all: []edit{using(850, 750)}, c: unreported, want: "(86%), of which 750 B is history; at the recent rate and without a compaction, writes stop in about 3 hours → discard the history"},
+		"the full one has no report":  {all: []edit{using(980, 900), ofC}, c: unreported, want: disarm},
 		"full":                        {all: []edit{using(990, 900), ofA}, want: resumes},
 		"full of current keys":        {all: []edit{using(990, 100), ofA}, want: "(holdfast du)"},
 		"another one is down":         {all: []edit{using(990, 900), ofA}, c: down, want: resumes},

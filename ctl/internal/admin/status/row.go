@@ -39,7 +39,7 @@ type Row struct {
 	Next          string   `json:"next,omitempty"`
 	Notices       []Notice `json:"notices,omitempty"`
 	SetAsideBytes int64    `json:"set_aside_bytes,omitempty"`
-	// Space is nil for etcd and release 0.10, and unless the member is serving.
+	// Space is nil for etcd, and unless the member is serving.
 	Space *reason.Space `json:"space,omitempty"`
 	// Links is empty for etcd, and for members that don't report their links.
 	Links []reason.Link `json:"links,omitempty"`
