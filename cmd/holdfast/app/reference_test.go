@@ -44,7 +44,8 @@ const connectionIntroduction = `
 ## Connection flags
 
 Commands that connect to a cluster share these flags. A flag overrides its ~HOLDFAST_~ variable, and that variable
-overrides etcdctl's ~ETCDCTL_~ variable with the same suffix.
+overrides etcdctl's ~ETCDCTL_~ variable with the same suffix. A [context](../contexts.md) has the values of these flags in one file,
+and replaces the variables.
 
 A repeated ~--endpoints~ adds only members of the last flag's cluster, with the same cluster ID and lineage. Other endpoints are
 ignored with a warning, so a caller can override a wrapper's default. An endpoint that doesn't respond belongs to the cluster that lists

@@ -102,11 +102,11 @@ func commandHelp(cmd *cobra.Command, terminal bool) string {
 	return strings.Join(append(paragraphs, codes), "\n\n")
 }
 
-// connectionFlags returns the visible flags of cmd that all clients of a cluster share, --endpoints first. Such a flag
+// connectionFlags returns the visible flags of cmd that all clients of a cluster share. Such a flag
 // names its variable, unlike a namesake such as the --user of "archive log".
 func connectionFlags(cmd *cobra.Command) *pflag.FlagSet {
 	flags := new(pflag.FlagSet)
-	for name := range strings.FieldsSeq("endpoints timeout dial-timeout user password auth-jwt-token cacert cert key insecure-skip-tls-verify") {
+	for name := range strings.FieldsSeq("context endpoints timeout dial-timeout user password auth-jwt-token cacert cert key insecure-skip-tls-verify") {
 		if f := cmd.Flags().Lookup(name); f != nil && !f.Hidden && strings.Contains(f.Usage, "$HOLDFAST_") {
 			flags.AddFlag(f)
 		}

@@ -30,7 +30,11 @@ const exitCodes = `Exit codes:
       stopped`
 
 const connectionIntroduction = `Commands that connect to a cluster share these flags. A flag overrides its
-HOLDFAST_ variable, and that variable overrides etcdctl's ETCDCTL_ variable.`
+HOLDFAST_ variable, and that variable overrides etcdctl's ETCDCTL_ variable.
+
+A context is a YAML file whose keys are the names of these flags, with paths
+relative to the file. --context replaces the variables for the cluster, the
+certificates and the user. See docs/contexts.md.`
 
 // newHelp returns the command "help", which also has the topics that are not commands.
 func newHelp() *cobra.Command {

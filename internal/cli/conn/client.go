@@ -27,8 +27,9 @@ import (
 )
 
 // Flags select a cluster, TLS settings and credentials. Each flag has a variable, HOLDFAST_NAME or etcdctl's
-// ETCDCTL_NAME; an empty variable counts as unset.
+// ETCDCTL_NAME; an empty variable counts as unset. A context can supply the values too.
 type Flags struct {
+	Context              string // the absolute path of the context in use, or ""
 	Endpoints            string
 	FromDNS              DiscoveryFlags // has a domain if DNS lists the endpoints
 	Timeout, dialTimeout time.Duration
@@ -48,9 +49,10 @@ type Flags struct {
 	sendBytesMax, recvBytesMax int // 0: the client's defaults
 }
 
-// Bind adds the flags to cmd, with defaults from the environment.
+// Bind adds the flags to cmd, with defaults from the environment. Bind sets cmd.PreRunE, which reads the context.
 func (f *Flags) Bind(cmd *cobra.Command) {
 	f.bindEndpoints(cmd)
+	f.bindContext(cmd)
 	cmd.Flags().DurationVar(&f.Timeout, "timeout", f.duration("COMMAND_TIMEOUT", 5*time.Second), "time to wait for a response before the command fails ($HOLDFAST_COMMAND_TIMEOUT)")
 	cmd.Flags().DurationVar(&f.dialTimeout, "dial-timeout", f.duration("DIAL_TIMEOUT", 0), "connection timeout, if shorter than --timeout ($HOLDFAST_DIAL_TIMEOUT)")
 	f.keepAlive.every = f.duration("KEEPALIVE_TIME", keepAliveEvery)

@@ -26,6 +26,7 @@ type LoginFlags struct {
 	user, password, token string
 	piped                 string // the password from standard input, which can be read only once
 	inputReserved         bool
+	inContext             bool // see variable
 }
 
 // ReserveInput keeps a login from reading its password from standard input, which has the command's own data.
@@ -50,14 +51,14 @@ func WithoutSecrets(environment []string) []string {
 // resolve returns the name and password to log in with, "" for none. try checks a line that may be the password.
 func (f *LoginFlags) resolve(try func(name, password string) error) (name, password string, err error) {
 	if f.token == "" && f.user == "" && f.password == "" {
-		f.token = FromEnv("AUTH_JWT_TOKEN")
+		f.token = f.variable("AUTH_JWT_TOKEN")
 	}
 	if f.token != "" {
 		return "", "", nil
 	}
-	text, preset := f.user, FromEnv("PASSWORD")
+	text, preset := f.user, f.variable("PASSWORD")
 	if text == "" {
-		text = FromEnv("USER")
+		text = f.variable("USER")
 	}
 	if text == "" {
 		if f.password != "" {
@@ -73,6 +74,19 @@ func (f *LoginFlags) resolve(try func(name, password string) error) (name, passw
 		password, err = f.missingPassword(name, try)
 	}
 	return name, password, err
+}
+
+// variable is FromEnv for a credential. With a context, only $HOLDFAST_PASSWORD counts, so that the file needs no secret,
+// and only if $HOLDFAST_USER doesn't say that the password is another user's.
+func (f *LoginFlags) variable(name string) string {
+	if !f.inContext {
+		return FromEnv(name)
+	}
+	user, _, _ := strings.Cut(f.user, ":")
+	if owner := os.Getenv("HOLDFAST_USER"); name != "PASSWORD" || owner != "" && owner != user {
+		return ""
+	}
+	return os.Getenv("HOLDFAST_PASSWORD")
 }
 
 // passwordBytesMax limits a password on standard input.
@@ -167,6 +181,10 @@ const loginHelp = `login required: authentication is enabled (%w)
   with a password:     --user NAME, which prompts for the password, or $HOLDFAST_USER and $HOLDFAST_PASSWORD` + withheld + `
   with a certificate:  --cert and --key, with the user name as the certificate's common name`
 
+const contextLoginHelp = `login required: authentication is enabled (%w)
+  with a password:     add user to the context, or pass --user NAME; either prompts for the password
+  with a certificate:  add cert and key to the context, with the user name as the certificate's common name`
+
 // Explain adds the next step to an authentication or permission error.
 func (f *LoginFlags) Explain(err error) error {
 	if err == nil {
@@ -174,6 +192,8 @@ func (f *LoginFlags) Explain(err error) error {
 	}
 	has := func(known error) bool { return strings.Contains(err.Error(), known.Error()) } // a watch has the text only
 	switch {
+	case has(rpctypes.ErrUserEmpty) && f.inContext:
+		return &LoginError{cli.ExitWith(cli.ExitNo, fmt.Errorf(contextLoginHelp, err))}
 	case has(rpctypes.ErrUserEmpty):
 		return &LoginError{cli.ExitWith(cli.ExitNo, fmt.Errorf(loginHelp, err))}
 	case has(rpctypes.ErrAuthFailed):

@@ -114,7 +114,7 @@ func (f *MemberFlags) Settings(cmd *cobra.Command, args []string) (*options.Set,
 	if err := set.Parse(args, os.Environ()); err != nil {
 		return nil, cli.ExitWith(cli.ExitConfig, err)
 	}
-	if !cmd.Flags().Changed("endpoints") && !cmd.Flags().Changed("discovery-srv") && conn.FromEnv("ENDPOINTS") == "" {
+	if f.Context == "" && !cmd.Flags().Changed("endpoints") && !cmd.Flags().Changed("discovery-srv") && conn.FromEnv("ENDPOINTS") == "" {
 		f.Endpoints, f.FromDNS.Domain = set.Config.AdvertiseClientURLs, ""
 		borrowTLS(&f.TLS, set.Config.ClientTLS, set.Config.PeerTLS)
 	}

@@ -19,11 +19,23 @@ func RollbackCommand(cmd *cobra.Command, f *conn.Flags, keys, flags []string) st
 
 // CommandLine returns a line that runs another command on the cluster that cmd has used.
 func CommandLine(cmd *cobra.Command, f *conn.Flags, command string, keys, flags []string) string {
-	words := append(shellWords(slices.Concat(keys, flags, connection(cmd, f))), login(cmd)...)
+	words := append(shellWords(slices.Concat(keys, flags)), connectionAndLogin(cmd, f)...)
 	if slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, "-") }) {
 		words = slices.Concat(words[len(keys):], []string{"--"}, words[:len(keys)])
 	}
 	return cmd.Root().Name() + " " + command + " " + strings.Join(words, " ")
+}
+
+// connectionAndLogin returns the quoted flags that reach the same cluster as the same user.
+func connectionAndLogin(cmd *cobra.Command, f *conn.Flags) []string {
+	words := f.ContextWords(cmd.Flags())
+	switch {
+	case words == nil:
+		words = connection(cmd, f)
+	case !cmd.Flags().Changed("user"): // --user would replace the context's password too
+		return shellWords(words)
+	}
+	return append(shellWords(words), login(cmd)...)
 }
 
 // connection returns the flags that reach the same cluster. The flags include values
