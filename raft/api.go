@@ -70,7 +70,7 @@ type Config struct {
 	// DisablePreVote turns PreVote off (thesis §9.6). A partitioned member then forces an election
 	// when it reconnects. CheckQuorum still applies, and voters with a live leader still refuse
 	// votes. A member that has observed slow disks during an election uses PreVote regardless
-	// (slow_disk.go).
+	// (ext_slow_disk.go).
 	DisablePreVote bool
 	// DisableCheckQuorum lets a leader keep its role without a quorum, and lets voters grant
 	// votes while they have a live leader, as in etcd's Raft without CheckQuorum. Safety is

@@ -111,7 +111,7 @@ func (n *Node) rejectAppend(m *Message) {
 
 // onHeartbeat processes a heartbeat from the leader: it resets the election timer, advances the commit index,
 // and responds with the heartbeat's round number. The response uses the Reject field to report that this
-// member's disk is nearly full (disk_space.go).
+// member's disk is nearly full (ext_disk_space.go).
 //
 // The leader never sends a commit index beyond the entries that this member has acknowledged. But a rolled-back disk
 // may hold other entries at those indexes. The commit index therefore counts only if this log ends in the leader's

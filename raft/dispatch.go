@@ -93,8 +93,8 @@ func (n *Node) receive(m *Message) {
 }
 
 // screenSender checks that the sender of m can be trusted, and reports whether the caller should continue to
-// process m. It rejects m if the sender belongs to another cluster history (lineage.go), or if the sender's
-// disk was wiped (incarnation.go) or replaced with an older copy (rollback.go). It also consumes Announce and
+// process m. It rejects m if the sender belongs to another cluster history (ext_lineage.go), or if the sender's
+// disk was wiped (ext_incarnation.go) or replaced with an older copy (ext_rollback.go). It also consumes Announce and
 // Disown messages, which exist only to detect such older copies. These checks are not in the paper.
 func (n *Node) screenSender(m *Message) bool {
 	if n.otherLineage(m) {
@@ -122,8 +122,8 @@ func (n *Node) screenSender(m *Message) bool {
 }
 
 // screenLeader reports whether the caller should continue to process m. It rejects a leader's message if the
-// leader's log contradicts this member's (conflict.go), or if a peer has reported a committed entry of a later
-// term (peer_reports.go). These checks are not in the paper.
+// leader's log contradicts this member's (ext_conflict.go), or if a peer has reported a committed entry of a later
+// term (ext_peer_reports.go). These checks are not in the paper.
 func (n *Node) screenLeader(m *Message) bool {
 	if n.haltOnConflict(m) {
 		return false
@@ -184,7 +184,7 @@ func (n *Node) onOldTerm(m *Message) {
 		n.sendInTerm(Message{Type: AppendEntriesReply, To: m.From, Reject: true, RejectedPrev: m.Prev})
 	case RequestVoteReply:
 		n.drop(m, ReasonLowerTerm)
-		n.slow.seen = true // a late vote, or a voter's warning, suggests slow disks (slow_disk.go)
+		n.slow.seen = true // a late vote, or a voter's warning, suggests slow disks (ext_slow_disk.go)
 	default:
 		n.drop(m, ReasonLowerTerm)
 	}

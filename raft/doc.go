@@ -143,7 +143,7 @@
 // them from the driver, which responds with [Node.Loaded]. A follower that needs
 // compacted entries gets a snapshot.
 //
-// # Linearizable reads (read.go, read_pipeline.go, heartbeat.go)
+// # Linearizable reads (read.go, ext_read_pipeline.go, heartbeat.go)
 //
 // Reads use ReadIndex (thesis §6.4) and append no entry. The leader records its
 // commit index, confirms its leadership with a round of heartbeats, and returns
@@ -225,7 +225,7 @@
 //   - A member whose removal is appended but not committed may campaign (thesis
 //     §4.2.2). Some changes in a two-voter cluster cannot complete otherwise.
 //
-// # Extension: faster failover (succession.go, suspicion.go)
+// # Extension: faster failover (ext_succession.go, ext_suspicion.go)
 //
 // [Node.PeerClosed] skips the election timeout when the leader's process is known
 // to have exited. The voters then campaign in turn, the first
@@ -238,7 +238,7 @@
 //
 // After startup, [Node.ShortenFirstWait] shortens the first election timeout.
 //
-// # Extension: priorities (priority.go)
+// # Extension: priorities (ext_priority.go)
 //
 // Successors are ordered by Config.Priority, and then a much longer election timeout
 // comes last. The order decides the turns after a leader's exit, the first timeouts
@@ -246,7 +246,7 @@
 // transfers leadership to a voter with a higher priority once that voter has been
 // healthy for a while. The wait doubles if that voter keeps losing leadership.
 //
-// # Extension: slow, hung and full disks (slow_disk.go, stalled_disk.go, full_disk_vote.go, disk_space.go, skip.go, catch_up.go)
+// # Extension: slow, hung and full disks (ext_slow_disk.go, ext_stalled_disk.go, ext_full_disk_vote.go, ext_disk_space.go, ext_skip.go, ext_catch_up.go)
 //
 // A disk sync may take longer than the election timeout. A member that is still
 // persisting its term or vote neither campaigns nor grants pre-votes, and a vote
@@ -265,12 +265,12 @@
 // in their place: its own ([Node.SkipTo]), or the leader's ([Node.OfferSnapshot]). A follower
 // can tell whether commits proceed without its disk ([Node.CatchingUp]).
 //
-// # Extension: lazy commit notification (lazy_commit.go)
+// # Extension: lazy commit notification (ext_lazy_commit.go)
 //
 // A follower without waiting clients can ask to learn the commit index with the next
 // entries or tick, which saves messages ([Node.SetLazyCommit]).
 //
-// # Extension: detecting wiped disks (incarnation.go)
+// # Extension: detecting wiped disks (ext_incarnation.go)
 //
 // An incarnation is a random number that identifies a member's disk, chosen at the
 // first start. The leader binds each member to its incarnation in a configuration
@@ -281,7 +281,7 @@
 // requests from a candidate whose log is ahead. To rebind a voter, demote it to
 // learner, bind the new incarnation, and promote it.
 //
-// # Extension: detecting rolled-back disks (rollback.go)
+// # Extension: detecting rolled-back disks (ext_rollback.go)
 //
 // An incarnation reveals a wiped disk, but not a disk restored from an older copy.
 // Messages therefore carry the sender's [Epoch]: a boot counter, a nonce for that
@@ -303,7 +303,7 @@
 // The driver persists a mark's index once per second, and a new Epoch, a new term or a
 // detected rollback immediately. The Node uses a mark without waiting for that write.
 //
-// # Extension: divergent histories (lineage.go, stamp.go, peer_reports.go, conflict.go)
+// # Extension: divergent histories (ext_lineage.go, ext_stamp.go, ext_peer_reports.go, ext_conflict.go)
 //
 // Members that have lost data can form a quorum and resume from an earlier state,
 // reusing terms and indexes. Four rules limit the damage:

@@ -114,7 +114,7 @@ func (n *Node) campaign(why Reason) {
 
 // becomePreCandidate starts the pre-vote phase: it asks the voters whether they would vote for this member in
 // the next term. If this member is a candidate whose election timed out, it keeps the votes received so far,
-// because late votes from voters with slow disks can still win that election (slow_disk.go).
+// because late votes from voters with slow disks can still win that election (ext_slow_disk.go).
 func (n *Node) becomePreCandidate(why Reason) {
 	timedOut := n.ballot.timedOut
 	if n.role == Candidate {

@@ -184,7 +184,7 @@ func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID)
 		n.electionElapsed, n.electionTimeout = elapsed, timeout
 	}
 	if was == Leader && leader == 0 && why == ReasonHigherTerm && n.suspectsEarly() {
-		n.campaignWithin(n.cfg.HeartbeatTicks) // the election in that term may have failed (suspicion.go)
+		n.campaignWithin(n.cfg.HeartbeatTicks) // the election in that term may have failed (ext_suspicion.go)
 	}
 	if was != Follower || leader != 0 {
 		n.event(EventBecameFollower, why, leader, 0)

@@ -60,11 +60,11 @@ type progress struct {
 
 	state         ProgressState
 	match, next   Index
-	received      Index // highest index that a stalled follower has reported in memory (stalled_disk.go), or 0
+	received      Index // highest index that a stalled follower has reported in memory (ext_stalled_disk.go), or 0
 	paused        bool  // in state Probe: send no probe until the follower responds
 	loading       LoadRequest
 	commitSent    Index // highest commit index sent with AppendEntries
-	lazyCommit    bool  // the follower accepts delayed commit index updates (lazy_commit.go)
+	lazyCommit    bool  // the follower accepts delayed commit index updates (ext_lazy_commit.go)
 	readIndex     Index // read index last sent to the follower, which must learn that it is committed
 	stalledTicks  int   // ticks for which entries have been in flight without match advancing
 	snapshot      Index // in state SnapshotTransfer: the delivered snapshot's last index, or 0
@@ -81,7 +81,7 @@ type progress struct {
 	ackedRound  uint64 // latest heartbeat round that the follower has acknowledged
 	ackOrder    int    // number of followers that acknowledged ackedRound before this follower
 
-	health health // see priority.go
+	health health // see ext_priority.go
 }
 
 // inflightAppend is one AppendEntries that isn't acknowledged yet.

@@ -12,7 +12,7 @@ package raft
 // began. It therefore confirms round r and earlier rounds, but no later round. A read that arrives
 // during a round must wait for the next round, because the current round's acknowledgements may
 // have been sent before the read began. Over slow links, the next round may start before the
-// current round completes (read_pipeline.go).
+// current round completes (ext_read_pipeline.go).
 //
 // A ReadIndex request from a follower also counts as that follower's confirmation, because the
 // follower sent it in the leader's term after the read began. If the follower and the leader form a
@@ -134,7 +134,7 @@ func (n *Node) confirmReads() {
 
 // respondToRead sends a peer its read index. The peer cannot serve the read until it knows that
 // this index is committed, so the leader also schedules a commit index update, even if the peer
-// accepts delayed updates (lazy_commit.go).
+// accepts delayed updates (ext_lazy_commit.go).
 func (n *Node) respondToRead(r remoteRead, index Index) {
 	n.send(Message{Type: ReadIndexReply, To: r.from, Read: r.id, Commit: index})
 	if p := n.leaderState.find(r.from); p != nil {

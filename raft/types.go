@@ -151,15 +151,15 @@ type MessageType uint8
 //	RequestVote         candidate → voter  LogEnd, Transfer          (Raft §5.2)
 //	RequestVoteReply    voter → candidate  Reject
 //	AppendEntries       leader → member    Prev, Stamp, Entries, Commit, Match (Raft §5.3)
-//	AppendEntriesReply  member → leader    Match, Commit (only with lazy commit, see lazy_commit.go);
+//	AppendEntriesReply  member → leader    Match, Commit (only with lazy commit, see ext_lazy_commit.go);
 //	                                       on rejection: Reject, RejectedPrev, Hint
 //	Heartbeat           leader → member    Commit (≤ the member's match), Round, Match, Reject
-//	HeartbeatReply      member → leader    Round; Reject: the member's disk is nearly full (disk_space.go)
+//	HeartbeatReply      member → leader    Round; Reject: the member's disk is nearly full (ext_disk_space.go)
 //	InstallSnapshot     leader → member    Snapshot: the file was received by the driver (Raft §7)
 //	TimeoutNow          leader → voter     —                         (thesis §3.10)
 //	ReadIndex           member → leader    Read                      (thesis §6.4)
 //	ReadIndexReply      leader → member    Read, Commit; Reject
-//	Announce            any → member       — (announces the sender's Epoch, see rollback.go)
+//	Announce            any → member       — (announces the sender's Epoch, see ext_rollback.go)
 //	Disown              any → member       Fence: the receiver's disk was rolled back
 const (
 	MessageNone MessageType = iota
@@ -221,7 +221,7 @@ type Message struct {
 	Reject bool
 	// Match, in an AppendEntriesReply, is the index up to which the follower's log is durable and matches the
 	// leader's. In a message from the leader, Match is the leader's own last durable index. Followers record
-	// that index, so that they can detect if the leader's disk later loses entries (rollback.go).
+	// that index, so that they can detect if the leader's disk later loses entries (ext_rollback.go).
 	Match Index
 	// RejectedPrev is the Prev field of the rejected AppendEntries.
 	RejectedPrev EntryID
@@ -233,7 +233,7 @@ type Message struct {
 	Read  ReadID
 
 	// Unsynced marks a message whose term or entries may not be durable on the sender, and which therefore counts toward
-	// no quorum. Only an AppendEntriesReply, HeartbeatReply or ReadIndex can be unsynced (stalled_disk.go).
+	// no quorum. Only an AppendEntriesReply, HeartbeatReply or ReadIndex can be unsynced (ext_stalled_disk.go).
 	Unsynced bool
 
 	// Snapshot describes a snapshot file that the receiver's driver has already stored.

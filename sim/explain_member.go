@@ -31,7 +31,7 @@ var reasonRules = []struct {
 }
 
 // awaitsReportsRule explains ReasonStarted as the reason for a refused vote.
-var awaitsReportsRule = rule{"After a start, a member grants no vote until the other voters have reported their last committed entries, a leader is known, or a timeout has elapsed. This is an addition to Raft.", "", "raft/peer_reports.go"}
+var awaitsReportsRule = rule{"After a start, a member grants no vote until the other voters have reported their last committed entries, a leader is known, or a timeout has elapsed. This is an addition to Raft.", "", "raft/ext_peer_reports.go"}
 
 // explainedDecisions are the decisions about a member's own role, vote and log.
 var explainedDecisions = []string{
@@ -97,7 +97,7 @@ func (x *explainer) memberState(id raft.NodeID) *Explanation {
 	return e
 }
 
-// suspicion says that a member without a leader has given up on its last leader early (raft/suspicion.go).
+// suspicion says that a member without a leader has given up on its last leader early (raft/ext_suspicion.go).
 func (x *explainer) suspicion(e *Explanation, m *memberView) {
 	suspected := raft.EventLeaderSuspected.String()
 	note := x.lastNote(m.id, func(n *Note) bool {

@@ -25,8 +25,8 @@ var frameRules = map[string]rule{
 	"TimeoutNow":          {"The leader transfers leadership: once the receiver has the whole log, the leader asks it to start an election.", "thesis §3.10", "raft/transfer.go"},
 	"ReadIndex":           {"A follower has a linearizable read, and asks the leader up to which index it must apply the log first.", "thesis §6.4", "raft/read.go"},
 	"ReadIndexReply":      {"The read index is the leader's commit index at a moment after the read began, when a majority still followed that leader.", "thesis §6.4", "raft/read.go"},
-	"Announce":            {"The sender announces its current start, so that its peers can detect a later start from an older copy of its disk. This is an addition to Raft.", "", "raft/rollback.go"},
-	"Disown":              {"The sender remembers more of the receiver than the receiver's disk holds, so the receiver must stop. This is an addition to Raft.", "", "raft/rollback.go"},
+	"Announce":            {"The sender announces its current start, so that its peers can detect a later start from an older copy of its disk. This is an addition to Raft.", "", "raft/ext_rollback.go"},
+	"Disown":              {"The sender remembers more of the receiver than the receiver's disk holds, so the receiver must stop. This is an addition to Raft.", "", "raft/ext_rollback.go"},
 	"forward":             {"A member forwards client requests to the member that it knows as the leader.", "", "member/replica/forward.go"},
 	"forward-reply":       {"The sender responds to forwarded client requests.", "", "member/replica/forward.go"},
 }

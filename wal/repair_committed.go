@@ -13,7 +13,7 @@ import (
 //
 // Peers record the highest index that this member acknowledged in its current term. If the member
 // restarts with a shorter log in that term, the peers conclude that its disk was replaced with an older
-// copy (raft/rollback.go). A repair therefore replaces the log's tail, and never just truncates it:
+// copy (raft/ext_rollback.go). A repair therefore replaces the log's tail, and never just truncates it:
 // either the log regains its old length, or it ends with the peer's last committed entry and the member
 // adopts that entry's term. The member never adopts a term without an entry of that term, because the
 // peers could then miss a real loss of data.

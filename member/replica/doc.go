@@ -94,7 +94,7 @@
 // # Full and slow disks
 //
 // The WAL preallocates its next segment as a reserve. When the disk is full and half
-// of the reserve is used, the member tells the leader (raft/disk_space.go). While a quorum
+// of the reserve is used, the member tells the leader (raft/ext_disk_space.go). While a quorum
 // has space, writes continue, and a leader with a full disk transfers leadership
 // (hand_over.go). Otherwise only requests that add no data are accepted (disk_space.go).
 //

@@ -24,7 +24,7 @@ func duplicateProcessError(cfg *Config, by peerStatus) error {
 // If no peer has contacted this process, exitDuplicate first undoes this start's increment of the boot number (the
 // count of starts stored on the disk). The next start on this disk then repeats a boot number that the other process
 // has used. From that repetition, peers detect that this disk lacks the other process's later votes and acknowledged
-// entries (raft/rollback.go).
+// entries (raft/ext_rollback.go).
 func (l *Log) exitDuplicate(ev copiedEvent, out *Output) {
 	switch {
 	case !ev.Unheard:

@@ -6,7 +6,7 @@ import "github.com/holdfast-db/holdfast/raft"
 // can rejoin under the same member ID with a new disk, and so with a new incarnation
 // (docs/reference/log-format.md, recovery step 11).
 //
-// A voter's incarnation can't change (raft/incarnation.go), so readmission takes two configuration
+// A voter's incarnation can't change (raft/ext_incarnation.go), so readmission takes two configuration
 // changes. The first demotes the member to a learner. The second makes it a joining member with the new
 // incarnation, which promoteJoined promotes once it has caught up. The requester repeats ReadmitMember
 // until the reply is ErrMemberExists.

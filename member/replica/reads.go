@@ -13,7 +13,7 @@ import (
 //
 // On a fast network, the next round starts when the round in flight has completed, so batches grow with the load. Over
 // slow links, that wait would add half a round trip to the average read, so rounds overlap instead: a new one may start
-// at each tick. The leader's heartbeat rounds follow the same rule (raft/read_pipeline.go).
+// at each tick. The leader's heartbeat rounds follow the same rule (raft/ext_read_pipeline.go).
 type readQueue struct {
 	waiting  []*Request
 	renewals []arrivedRenewal // for the next renewingEvent

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// A member whose WAL write hangs keeps serving its clients from memory (raft/stalled_disk.go). If it can't catch up
+// A member whose WAL write hangs keeps serving its clients from memory (raft/ext_stalled_disk.go). If it can't catch up
 // without its disk, its clients' requests could only time out, with an unknown outcome. The member is then stranded: it
 // rejects new requests before they have any effect, so that clients can use another member. A follower still
 // forwards renewals.

@@ -9,7 +9,7 @@ var diskMutants = []mutant{
 		{"member/replica/hand_over.go", "	case h.late != 0 && ", "	case false && "},
 	}, faults: "hung-sync"},
 	{id: "83c", name: "a leader with a full disk transfers leadership before it knows which member has space", tests: "./member/replica", run: "TestNoQuorumWithRoom", edits: []edit{
-		{"raft/disk_space.go", "func (p *progress) replied() bool { return p.ackedRound > 0 }", "func (p *progress) replied() bool { return true }"},
+		{"raft/ext_disk_space.go", "func (p *progress) replied() bool { return p.ackedRound > 0 }", "func (p *progress) replied() bool { return true }"},
 	}},
 	{id: "83d", name: "a vote waits behind entries that don't fit on the disk", tests: "./member/replica", run: "TestFullFollowerVotes", edits: []edit{
 		{"member/replica/full_disk_vote.go", "	if !c.log.stuck {\n", "	if true {\n"},
@@ -21,10 +21,10 @@ var diskMutants = []mutant{
 		{"raft/replicate.go", "max(n.leaderState.uncommittedBytes, n.writer.waitingBytes) >=", "n.leaderState.uncommittedBytes >="},
 	}},
 	{id: "83g", name: "members campaign while they wait for a disk", edits: []edit{
-		{"raft/slow_disk.go", "	return !n.voteDurable() || n.slow.waitTicks > 0 && n.slow.waitTerm == n.term\n", "	return false\n"},
+		{"raft/ext_slow_disk.go", "	return !n.voteDurable() || n.slow.waitTicks > 0 && n.slow.waitTerm == n.term\n", "	return false\n"},
 	}},
 	{id: "83h", name: "a vote that arrives after the candidate's timeout is dropped", tests: "./raft", run: "TestSlowDisksElect", edits: []edit{
-		{"raft/slow_disk.go", "	if b == nil {\n", "	if true {\n"},
+		{"raft/ext_slow_disk.go", "	if b == nil {\n", "	if true {\n"},
 	}},
 	{id: "83i", name: "a leader transfers leadership to a member whose disk is equally slow", tests: "./member/replica", run: "TestEquallySlowDisksKeepTheLeader", edits: []edit{
 		{"member/replica/hand_over.go", "+slowerBy*h.pace.ticks(c.now)", ""},

@@ -4,7 +4,7 @@ package main
 var foundingMutants = []mutant{
 	{id: "167a", name: "a majority of the founders founds a cluster", edits: []edit{noFounders}},
 	{id: "167b", name: "the first leader accepts writes before the lineage is committed", edits: []edit{
-		{"raft/lineage.go", "return n.cfg.Lineages && (lineage.ID == 0 ||", "return false && (lineage.ID == 0 ||"},
+		{"raft/ext_lineage.go", "return n.cfg.Lineages && (lineage.ID == 0 ||", "return false && (lineage.ID == 0 ||"},
 	}},
 	{id: "167c", name: "the first entry names no disk", edits: []edit{noFirstDisks}},
 	{id: "167d", name: "the lineage follows the first leader's no-op", edits: []edit{

@@ -3,7 +3,7 @@ package main
 // idleMutants let a member sleep through ticks that have work, or misjudge the work of an event.
 var idleMutants = []mutant{
 	{id: "160a", name: "a leader sleeps through a heartbeat", edits: []edit{
-		{"raft/idle.go", "	return next - 1\n", "	return next\n"},
+		{"raft/ext_idle.go", "	return next - 1\n", "	return next\n"},
 	}},
 	{id: "160b", name: "a leader sleeps through the expiry of a lease", edits: []edit{
 		{"member/internal/expiry/lessor.go", "l.deadlines.queue.Min(); ok {", "l.deadlines.queue.Min(); ok && false {"},

@@ -3,17 +3,17 @@ package main
 // lifeMutants are about disks that are exchanged for older copies of themselves.
 var lifeMutants = []mutant{
 	{id: "73a", name: "a peer's lower or repeated boot count is not detected", edits: []edit{
-		{"raft/rollback.go", "	case p.Nonce == 0 || m.Epoch.Boot < p.Boot:\n", "	case p.Nonce == 0:\n"},
-		{"raft/rollback.go", "return l.Boot < p.Boot || l.Nonce != p.Nonce", "return false"},
+		{"raft/ext_rollback.go", "	case p.Nonce == 0 || m.Epoch.Boot < p.Boot:\n", "	case p.Nonce == 0:\n"},
+		{"raft/ext_rollback.go", "return l.Boot < p.Boot || l.Nonce != p.Nonce", "return false"},
 	}, faults: "old-disk,kill"},
 	{id: "73b", name: "a member continues after it is told that it has lost state", edits: []edit{
-		{"raft/rollback.go", "	n.out.Fenced = n.fence\n", "	n.fence = nil\n"},
+		{"raft/ext_rollback.go", "	n.out.Fenced = n.fence\n", "	n.fence = nil\n"},
 	}},
 	{id: "73c", name: "the record of peers' boot counts is not persisted", edits: []edit{
 		{"wal/disk_state.go", "Tail: r.Tail, Peers: r.Peers,", "Tail: r.Tail,"},
 	}, faults: "old-disk,kill"},
 	{id: "73d", name: "a peer that restarts with fewer entries than it acknowledged is accepted", edits: []edit{
-		{"raft/rollback.go", "l.Term < p.Term || l.Term == p.Term && l.Last < p.Match", "false && l.Term < p.Term"},
+		{"raft/ext_rollback.go", "l.Term < p.Term || l.Term == p.Term && l.Last < p.Match", "false && l.Term < p.Term"},
 	}},
 	{id: "73e", name: "acknowledgements from before a disk was reverted still count", edits: []edit{
 		{"raft/progress.go", "	if n.peerMarks.rolledBack(id) {\n		return 0\n	}\n", ""},

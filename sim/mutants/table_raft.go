@@ -142,19 +142,19 @@ var readMutants = []mutant{
 		{"member/replica/apply_actor.go", "uint64(a.ready[n].Index) <= a.state.AppliedIndex() {", "uint64(a.ready[n].Index) <= a.state.AppliedIndex()+1 {"},
 	}},
 	{id: "24e", name: "the acknowledgements of a read round also confirm the rounds pipelined after it", tests: "./sim", run: "TestScenarios/pipelined-read-rounds", edits: []edit{
-		{"raft/read_pipeline.go", "		r.advance()\n", "		confirmed := r.slow\n		if r.advance(); confirmed && r.current.number != 0 {\n			r.current.number = 1\n		}\n"},
+		{"raft/ext_read_pipeline.go", "		r.advance()\n", "		confirmed := r.slow\n		if r.advance(); confirmed && r.current.number != 0 {\n			r.current.number = 1\n		}\n"},
 	}},
 	{id: "24f", name: "over slow links, reads join the heartbeat round in flight", tests: "./sim", run: "TestScenarios/pipelined-read-rounds", edits: []edit{
-		{"raft/read_pipeline.go", "	n.broadcastHeartbeat()\n", "	if len(l.reads.waiting) > 0 {\n		l.reads.current.remote, l.reads.waiting = append(l.reads.current.remote, l.reads.waiting...), nil\n		return\n	}\n	n.broadcastHeartbeat()\n"},
+		{"raft/ext_read_pipeline.go", "	n.broadcastHeartbeat()\n", "	if len(l.reads.waiting) > 0 {\n		l.reads.current.remote, l.reads.waiting = append(l.reads.current.remote, l.reads.waiting...), nil\n		return\n	}\n	n.broadcastHeartbeat()\n"},
 	}},
 	{id: "24g", name: "a pipelined read round has the read index of the oldest round in flight", tests: "./sim", run: "TestScenarios/pipelined-read-index", edits: []edit{
-		{"raft/read_pipeline.go", "index: n.log.commit", "index: l.reads.current.index"},
+		{"raft/ext_read_pipeline.go", "index: n.log.commit", "index: l.reads.current.index"},
 	}},
 	{id: "24h", name: "over slow links, a member's pipelined ReadIndex requests share the first response", tests: "./sim", run: "TestScenarios/pipelined-read-index", edits: []edit{
 		{"member/replica/reads.go", "	q.start = c.now\n", "	q.start = c.now\n	if len(q.rounds) > 0 && !retry {\n		id.Seq = q.rounds[0].seq\n	}\n"},
 	}},
 	{id: "24i", name: "the leader's read rounds in flight are not bounded", tests: "./raft", run: "TestReadRoundsAreBounded", edits: []edit{
-		{"raft/read_pipeline.go", " || 1+len(r.pipelined) >= readRoundsMax", ""},
+		{"raft/ext_read_pipeline.go", " || 1+len(r.pipelined) >= readRoundsMax", ""},
 	}},
 	{id: "24j", name: "a member's ReadIndex requests in flight are not bounded", tests: "./member/replica", run: "TestReadRoundsAreBounded", edits: []edit{
 		{"member/replica/reads.go", " && len(q.rounds) < readRoundsMax", ""},

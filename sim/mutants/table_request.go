@@ -3,19 +3,19 @@ package main
 // shortcutMutants break the shortcuts of elections, reads and leases.
 var shortcutMutants = []mutant{
 	{id: "100a", name: "a vote is granted during succession without the log check", tests: "./raft", run: "TestSuccession", edits: []edit{
-		{"raft/succession.go", "		n.onRequestVote(&early)", "		early.LogEnd = n.log.end()\n		n.onRequestVote(&early)"},
+		{"raft/ext_succession.go", "		n.onRequestVote(&early)", "		early.LogEnd = n.log.end()\n		n.onRequestVote(&early)"},
 	}},
 	{id: "100b", name: "a pre-vote is granted during succession without the log check", tests: "./raft", run: "TestSuccession", edits: []edit{
-		{"raft/succession.go", "		if n.answerPreVote(&early) ==", "		if early.LogEnd = n.log.end(); n.answerPreVote(&early) =="},
+		{"raft/ext_succession.go", "		if n.answerPreVote(&early) ==", "		if early.LogEnd = n.log.end(); n.answerPreVote(&early) =="},
 	}},
 	{id: "100c", name: "a vote during succession is sent before it is durable", tests: "./raft", run: "TestSuccession", edits: []edit{
-		{"raft/succession.go", "n.vote != 0 {\n", "n.vote != 0 {\n			n.send(Message{Type: RequestVoteReply, To: n.vote})\n"},
+		{"raft/ext_succession.go", "n.vote != 0 {\n", "n.vote != 0 {\n			n.send(Message{Type: RequestVoteReply, To: n.vote})\n"},
 	}},
 	{id: "100d", name: "a vote during succession is not recorded", tests: "./raft", run: "TestSuccession", edits: []edit{
-		{"raft/succession.go", "n.vote != 0 {\n", "n.vote != 0 {\n			n.vote = 0\n"},
+		{"raft/ext_succession.go", "n.vote != 0 {\n", "n.vote != 0 {\n			n.vote = 0\n"},
 	}},
 	{id: "100e", name: "the exit of any peer ends the leader's lease", tests: "./raft", run: "TestSuccession", edits: []edit{
-		{"raft/succession.go", "id == 0 || id != n.leader ||", "id == 0 ||"},
+		{"raft/ext_succession.go", "id == 0 || id != n.leader ||", "id == 0 ||"},
 	}},
 	{id: "101a", name: "a follower's read is confirmed before the leader has committed in its term", tests: "./raft", run: "TestReadShortcut", edits: []edit{
 		{"raft/read.go", "if n.log.commit >= l.noop && n.config().quorum(asks) {", "if n.config().quorum(asks) {"},
@@ -27,16 +27,16 @@ var shortcutMutants = []mutant{
 		{"raft/read.go", "p != nil && p.ackedRound >= ", "p != nil && p.sentRound >= "},
 	}, faults: "paused-leader"},
 	{id: "101d", name: "a member with a full disk acknowledges entries once its vote is durable", tests: "./raft", run: "TestPromisedReleasesNoAcknowledgement", edits: []edit{
-		{"raft/full_disk_vote.go", "return m.Type == AppendEntriesReply && !m.Reject", "return false"},
+		{"raft/ext_full_disk_vote.go", "return m.Type == AppendEntriesReply && !m.Reject", "return false"},
 	}},
 	{id: "101e", name: "a forwarded renewal of another term confirms the leader", tests: "./raft", run: "TestConfirmedBy", edits: []edit{
-		{"raft/confirmation.go", " || c.Term != n.term", ""},
+		{"raft/ext_confirmation.go", " || c.Term != n.term", ""},
 	}},
 	{id: "101f", name: "a forwarded renewal confirms the leader without a quorum", tests: "./raft", run: "TestConfirmedBy", edits: []edit{
-		{"raft/confirmation.go", "n.config().quorum(pair)", "pair(peer)"},
+		{"raft/ext_confirmation.go", "n.config().quorum(pair)", "pair(peer)"},
 	}},
 	{id: "101g", name: "a forwarded renewal confirms a term that is not durable", tests: "./raft", run: "TestConfirmationNeeds", edits: []edit{
-		{"raft/confirmation.go", " || !n.voteDurable()", ""},
+		{"raft/ext_confirmation.go", " || !n.voteDurable()", ""},
 	}},
 }
 

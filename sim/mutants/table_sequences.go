@@ -4,13 +4,13 @@ const sequenceTests = "./sim/operator"
 
 // Protections that several of the rows below take out.
 var (
-	noFloor        = edit{"raft/peer_reports.go", "		w.highestCommit = r.Commit\n", ""}
-	noLeaderMarks  = edit{"raft/rollback.go", ", m.Type == AppendEntries, m.Type == Heartbeat:", ":"}
+	noFloor        = edit{"raft/ext_peer_reports.go", "		w.highestCommit = r.Commit\n", ""}
+	noLeaderMarks  = edit{"raft/ext_rollback.go", ", m.Type == AppendEntries, m.Type == Heartbeat:", ":"}
 	noRelation     = edit{"member/recovery/history.go", "commonPast(own, peer), diverged(own, peer)", "true, false"}
 	noConflictHalt = edit{"raft/dispatch.go", "if n.haltOnConflict(m) {", "if false {"}
 	noLineageCheck = edit{"raft/dispatch.go", "if n.otherLineage(m) {", "if false {"}
 	noFounders     = edit{"raft/election.go", " && !n.lacksFounder(&n.ballot):", ":"}
-	noFirstDisks   = edit{"raft/lineage.go", "next, _, _ := n.withKnownIncarnations()", "next := n.config().Clone()"}
+	noFirstDisks   = edit{"raft/ext_lineage.go", "next, _, _ := n.withKnownIncarnations()", "next := n.config().Clone()"}
 )
 
 // sequenceMutants each take out the fix of a recovery fault. A named or a random sequence of operator actions must fail.
@@ -66,7 +66,7 @@ var sequenceMutants = []mutant{
 		{"member/replica/force_new_cluster.go", "if dropsVoter || ", "if false && dropsVoter || "},
 	}, tests: "./member/recovery", run: "TestInterruptedForceRaisesRevisionOnce"},
 	{id: "147", name: "a member is ready before it votes", edits: []edit{
-		{"raft/lineage.go", " && m.Voter && (m.OldVoter || !c.Joint())", ""},
+		{"raft/ext_lineage.go", " && m.Voter && (m.OldVoter || !c.Joint())", ""},
 	}, tests: sequenceTests, run: "TestNamed/^rolling$"},
 	{id: "148a", name: "a damaged snapshot is replaced only with a quorum", edits: []edit{
 		{"member/replica/rebuild.go", " || errors.Is(err, errNoSnapshot) }", " || false && errors.Is(err, errNoSnapshot) }"},
@@ -83,10 +83,10 @@ var sequenceMutants = []mutant{
 		{"member/recovery/roster.go", "m.ID != id && !started(m)", "!started(m)"},
 	}, tests: "./member/recovery", run: "TestQuorumStopsOnlyTheSoleVoterThatItLists"},
 	{id: "149e", name: "a member refuses votes because of a history that it heard of but never joined", edits: []edit{
-		{"raft/peer_reports.go", " || w.provisional && n.joined()", ""},
+		{"raft/ext_peer_reports.go", " || w.provisional && n.joined()", ""},
 	}, tests: sequenceTests, run: "TestNamed/^reported-before-lineage$"},
 	{id: "149f", name: "an empty member ignores its leader because of a report from a peer that has since been wiped", edits: []edit{
-		{"raft/peer_reports.go", "if n.founding() {", "if false {"},
+		{"raft/ext_peer_reports.go", "if n.founding() {", "if false {"},
 	}, tests: sequenceTests, run: "TestNamed/^reporter-wiped$"},
 	{id: "165", name: "a member on a reverted disk repeats its request IDs", edits: []edit{
 		{"member/replica/request_ids.go", "return nonce >> 9", "return 0"},

@@ -3,7 +3,7 @@ package snapshotpolicy
 import "github.com/holdfast-db/holdfast/raft"
 
 // A member whose WAL takes no entries keeps applying committed entries from memory. Its next snapshot is then ahead of
-// the WAL, and can't compact the WAL. The member installs that snapshot instead, like a leader's (raft/skip.go):
+// the WAL, and can't compact the WAL. The member installs that snapshot instead, like a leader's (raft/ext_skip.go):
 //
 //  1. The snapshot's file and name are durable.
 //  2. One batch records the reset of the log, with the term and the vote. That batch replaces any write that waits for space.

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// This file describes the effect of --leader-priority. raft/priority.go has the rules.
+// This file describes the effect of --leader-priority. raft/ext_priority.go has the rules.
 
 // returnTimeouts is the shortest wait, in election timeouts, before leadership moves to a voter with a higher priority.
 const returnTimeouts = 30

@@ -3,7 +3,7 @@ package raft
 // This file lets a member store a snapshot of its own state in place of entries for which its disk has no room. It is an
 // extension to Raft.
 //
-// Such a member applies committed entries from memory (stalled_disk.go), so its state is ahead of its durable log. A
+// Such a member applies committed entries from memory (ext_stalled_disk.go), so its state is ahead of its durable log. A
 // snapshot of that state can't compact the log, which lacks the snapshot's last entry. The snapshot replaces the durable
 // log instead, as a leader's snapshot would:
 //

@@ -5,7 +5,7 @@ package raft
 // A machine that loses power closes no connection, so only its silence shows the loss. The election timeout must allow
 // for the worst network, although most leaders are heard at every heartbeat. A follower therefore measures its leader's
 // silences, and suspects a leader whose silence is much longer than the recent silences. The follower then acts as after
-// the leader's exit (succession.go). PreVote lets an election begin only if a quorum suspects the leader, so a leader that
+// the leader's exit (ext_succession.go). PreVote lets an election begin only if a quorum suspects the leader, so a leader that
 // a quorum still hears is never deposed.
 //
 // A suspicion was false if the same process is heard again. The follower then remembers a silence of a whole election

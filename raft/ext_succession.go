@@ -36,7 +36,7 @@ func (n *Node) PeerClosed(id NodeID) {
 	n.beginSuccession()
 }
 
-// beginSuccession gives up on the leader, which has exited or is suspected (suspicion.go). It reconsiders a deferred
+// beginSuccession gives up on the leader, which has exited or is suspected (ext_suspicion.go). It reconsiders a deferred
 // request, and schedules this member's campaign.
 func (n *Node) beginSuccession() {
 	id := n.leader
