@@ -19,28 +19,10 @@ const (
 // Config holds the settings of a Node, which cannot change after New. All limits must be positive,
 // except those on proposals.
 type Config struct {
-	ID          NodeID
-	Incarnation Incarnation
+	ID NodeID
 	// Boot is the number of times that this member has started, counting the current start. It is part of
 	// every [ReadID] and [Epoch], which keeps them distinct across restarts.
 	Boot uint64
-	// Nonce is a random number that the driver chooses at each start. Peers use it to detect that this
-	// member's disk was rolled back, that is, replaced with an older copy (see [Epoch]). If Nonce is 0, peers
-	// cannot detect a rollback of this member.
-	Nonce uint64
-	// Lineages gives the cluster a [Lineage], a random ID that distinguishes it from other clusters bootstrapped
-	// with the same settings. The first election then needs every voter's vote, the first entry records the lineage
-	// and the voters' disks, and Propose returns ErrNotReady until that entry is committed. If Lineages
-	// is set, the driver must store and restore the Stamps fields of SnapshotMeta and DiskState.
-	Lineages bool
-	// RevisionFloor is the lowest revision at which this member's state machine may continue after the
-	// cluster was restored from a backup. Raft does not interpret the value. If this member becomes the
-	// restored cluster's first leader, it records at least this value in Lineage.RevisionFloor.
-	RevisionFloor uint64
-	// ReportTicks is the longest time that a starting member waits for the other voters to report their last
-	// committed entries ([Node.Report]) before it votes or campaigns. If ReportTicks is 0, the member does
-	// not wait.
-	ReportTicks int
 
 	// ElectionTicks is the minimum election timeout. Each timeout is chosen at random from
 	// [ElectionTicks, 2×ElectionTicks) (Raft §5.2, §9.3).
@@ -54,19 +36,6 @@ type Config struct {
 	// ReadTimeoutTicks is how long a follower waits for the response to a ReadIndex request
 	// before the read fails. It is raised to ElectionTicks if it is lower.
 	ReadTimeoutTicks int
-	// PeerClosedTicks staggers the campaigns that start when the leader's process exits
-	// ([Node.PeerClosed]). The first voter in the order of succession campaigns immediately. The k-th voter after
-	// it waits k × PeerClosedTicks, plus a random delay of up to PeerClosedTicks. 0 disables these
-	// early campaigns, which is required if the driver serves reads from a leader lease.
-	PeerClosedTicks int
-	// SuspectTicks, if not 0, lets a follower campaign before the election timeout if its leader falls silent. The
-	// follower waits for SuspectTicks, or for three times the longest recent silence if that is longer. SuspectTicks
-	// should be a few heartbeat intervals. It has no effect without PreVote, or if PeerClosedTicks is 0.
-	SuspectTicks int
-	// Priority orders the successors of a leader, the highest first. A leader also transfers leadership to a voter
-	// with a higher priority that has been healthy for at least 30 election timeouts. Members learn their peers'
-	// priorities from [Node.Report].
-	Priority int32
 	// DisablePreVote turns PreVote off (thesis §9.6). A partitioned member then forces an election
 	// when it reconnects. CheckQuorum still applies, and voters with a live leader still refuse
 	// votes. A member that has observed slow disks during an election uses PreVote regardless
@@ -104,6 +73,41 @@ type Config struct {
 	// that an oversized configuration can shrink.
 	EntryBytesMax         int
 	ConfigurationBytesMax int
+
+	// Extensions:
+
+	// Incarnation is the ID of this member's disk. It must not be 0.
+	Incarnation Incarnation
+	// Nonce is a random number that the driver chooses at each start. Peers use it to detect that this
+	// member's disk was rolled back, that is, replaced with an older copy (see [Epoch]). If Nonce is 0, peers
+	// cannot detect a rollback of this member.
+	Nonce uint64
+	// Lineages gives the cluster a [Lineage], a random ID that distinguishes it from other clusters bootstrapped
+	// with the same settings. The first election then needs every voter's vote, the first entry records the lineage
+	// and the voters' disks, and Propose returns ErrNotReady until that entry is committed. If Lineages
+	// is set, the driver must store and restore the Stamps fields of SnapshotMeta and DiskState.
+	Lineages bool
+	// RevisionFloor is the lowest revision at which this member's state machine may continue after the
+	// cluster was restored from a backup. Raft does not interpret the value. If this member becomes the
+	// restored cluster's first leader, it records at least this value in Lineage.RevisionFloor.
+	RevisionFloor uint64
+	// ReportTicks is the longest time that a starting member waits for the other voters to report their last
+	// committed entries ([Node.Report]) before it votes or campaigns. If ReportTicks is 0, the member does
+	// not wait.
+	ReportTicks int
+	// PeerClosedTicks staggers the campaigns that start when the leader's process exits
+	// ([Node.PeerClosed]). The first voter in the order of succession campaigns immediately. The k-th voter after
+	// it waits k × PeerClosedTicks, plus a random delay of up to PeerClosedTicks. 0 disables these
+	// early campaigns, which is required if the driver serves reads from a leader lease.
+	PeerClosedTicks int
+	// SuspectTicks, if not 0, lets a follower campaign before the election timeout if its leader falls silent. The
+	// follower waits for SuspectTicks, or for three times the longest recent silence if that is longer. SuspectTicks
+	// should be a few heartbeat intervals. It has no effect without PreVote, or if PeerClosedTicks is 0.
+	SuspectTicks int
+	// Priority orders the successors of a leader, the highest first. A leader also transfers leadership to a voter
+	// with a higher priority that has been healthy for at least 30 election timeouts. Members learn their peers'
+	// priorities from [Node.Report].
+	Priority int32
 }
 
 // DiskState is the durable state that a member finds at startup. For a new member, all fields are
@@ -125,6 +129,9 @@ type DiskState struct {
 	Configs []ConfigAt
 	// Tail holds the newest entries, which must be contiguous and end at Last. It may be empty.
 	Tail []Entry
+
+	// Extensions:
+
 	// Peers records how much durable state each peer is known to have had, so that this member can detect a
 	// peer that restarts with less. It is the last result of [Node.HighWaterMarks] that the driver stored.
 	Peers []HighWaterMark
@@ -165,12 +172,15 @@ type Output struct {
 	// SendSnapshot lists the members to which the driver must stream its newest snapshot. The
 	// driver reports the outcome with [Node.SnapshotSent].
 	SendSnapshot []NodeID
-	// Fenced, if set, means that a peer has found that this member's disk lost votes or entries that it once
-	// held. The driver must shut the member down. Fenced is never set if Config.Nonce is 0.
-	Fenced *FenceNotice
 	// Events describes state changes and their reasons, for logs and metrics. The Node does no
 	// logging of its own.
 	Events []Event
+
+	// Extensions:
+
+	// Fenced, if set, means that a peer has found that this member's disk lost votes or entries that it once
+	// held. The driver must shut the member down. Fenced is never set if Config.Nonce is 0.
+	Fenced *FenceNotice
 }
 
 // Persist is one write to the log. The driver must make all of it durable before it calls
@@ -296,8 +306,6 @@ type Progress struct {
 	InflightBytes int
 	// RecentActive is true if the member has responded within the last election timeout.
 	RecentActive bool
-	// NoRoom is true if the member has reported that its disk is nearly full.
-	NoRoom bool
 	// ActiveTicks is the number of ticks for which RecentActive has been continuously true. Like SilentTicks, it
 	// stops at math.MaxInt/2.
 	ActiveTicks int
@@ -307,6 +315,11 @@ type Progress struct {
 	// Round is the latest heartbeat round that the member has acknowledged. Rounds are numbered
 	// from 1 in each term.
 	Round uint64
+
+	// Extensions:
+
+	// LowSpace is true if the member has reported that its disk is nearly full.
+	LowSpace bool
 }
 
 // Status is a copy of a Node's state, for diagnostics and metrics.
@@ -323,12 +336,14 @@ type Status struct {
 	Config      ConfigAt
 	Transferee  NodeID
 	Progress    []Progress // on the leader, sorted by ID
-
-	Incarnation Incarnation
 	// Committed is the configuration in effect at index Commit. It must not be modified.
 	Committed  ConfigAt
 	CommitTerm Term
-	Stamps     Stamps
+
+	// Extensions:
+
+	Incarnation Incarnation
+	Stamps      Stamps
 	// Conflict, if not 0, is the ID of a leader whose log contradicted this member's history, which is
 	// possible only after disks have lost data. This member has then halted: it sends and accepts no
 	// messages.

@@ -1,20 +1,19 @@
 package raft
 
-// heardLeader records the sender of m as the leader of the current term, and resets the election timer. It
-// does neither if the sender's process is known to have exited. It returns false if this term already has a
-// different leader, which violates Election Safety; the caller must then ignore m.
+// heardLeader records the sender of m as the leader of the current term, and resets the election timer. It returns
+// false if this term already has a different leader, which violates Election Safety; the caller must then ignore m.
 func (n *Node) heardLeader(m *Message) bool {
 	switch {
 	case n.leader == m.From:
-		n.noteSilence(n.electionElapsed)
+		n.extSilenceEnded()
 		n.resetElectionTimer()
-	case n.leader == 0 && m.From == n.succession.closedLeader: // sent before the leader's process exited
-	case n.leader == 0:
-		n.becomeFollower(n.term, m.From, ReasonLeaderHeard, m.From)
-	default:
+	case n.leader != 0:
 		n.drop(m, ReasonTwoLeaders)
 		return false
+	case !n.extLeaderExited(m.From):
+		n.becomeFollower(n.term, m.From, ReasonLeaderHeard, m.From)
 	}
+	n.extHeardLeader(m)
 	return true
 }
 
@@ -25,7 +24,6 @@ func (n *Node) onAppendEntries(m *Message) {
 		return
 	}
 	last := m.Prev.Index + Index(len(m.Entries))
-	n.noteLeaderProgress(m, last)
 	if last <= n.log.commit {
 		n.acknowledge(m.From, n.log.commit) // nothing new; committed entries always match
 		return
@@ -87,11 +85,7 @@ func (n *Node) truncate(from Index) {
 // acknowledge tells the leader that this log matches the leader's up to the given index. The response is held
 // until those entries are durable.
 func (n *Node) acknowledge(leader NodeID, match Index) {
-	m := Message{Type: AppendEntriesReply, To: leader, Match: match}
-	if n.lazyCommit {
-		m.Commit = n.log.commit
-	}
-	n.sendDurable(m)
+	n.sendDurable(Message{Type: AppendEntriesReply, To: leader, Match: match})
 }
 
 // rejectAppend rejects an AppendEntries whose preceding entry, m.Prev, is not in this log. The
@@ -110,28 +104,22 @@ func (n *Node) rejectAppend(m *Message) {
 }
 
 // onHeartbeat processes a heartbeat from the leader: it resets the election timer, advances the commit index,
-// and responds with the heartbeat's round number. The response uses the Reject field to report that this
-// member's disk is nearly full (ext_disk_space.go).
+// and responds with the heartbeat's round number.
 //
-// The leader never sends a commit index beyond the entries that this member has acknowledged. But a rolled-back disk
-// may hold other entries at those indexes. The commit index therefore counts only if this log ends in the leader's
+// The leader never sends a commit index beyond the entries that this member has acknowledged. But a disk that has lost
+// data may hold other entries at those indexes. The commit index therefore counts only if this log ends in the leader's
 // term, which makes it a prefix of the leader's log (Log Matching). Until then, AppendEntries carries the commit index.
 func (n *Node) onHeartbeat(m *Message) {
 	if m.Commit > n.log.last() {
 		n.drop(m, ReasonMalformed)
-		// This disk has lost acknowledged entries. If its log doesn't list the leader, as when the log is empty, the
-		// leader has received no Announce, and would never notice.
-		if _, listed := n.config().Find(m.From); !listed {
-			n.sendInTerm(Message{Type: Announce, To: m.From})
-		}
+		n.extCommitBeyondLog(m)
 		return
 	}
 	if !n.heardLeader(m) {
 		return
 	}
-	n.othersHaveRoom = m.Reject
 	if n.log.end().Term == m.Term {
 		n.advanceCommit(m.Commit)
 	}
-	n.sendInTerm(Message{Type: HeartbeatReply, To: m.From, Round: m.Round, Reject: n.noRoom})
+	n.sendInTerm(Message{Type: HeartbeatReply, To: m.From, Round: m.Round})
 }

@@ -266,13 +266,13 @@ func (c *cluster) stall(m *member) {
 
 // promise makes term and vote durable apart from the writes that wait.
 func (c *cluster) promise(m *member) {
-	h, due := m.node.Promise()
+	h, due := m.node.PendingVote()
 	if !due || len(m.writes) == 0 {
 		return
 	}
 	m.disk.promise(h)
 	c.fail(c.checks.durable(m))
-	m.node.Promised(h)
+	m.node.VotePersisted(h)
 }
 
 func (c *cluster) perform(m *member, out raft.Output) {

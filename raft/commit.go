@@ -41,6 +41,6 @@ func (n *Node) advanceCommit(i Index) {
 	}
 	before := n.log.commit
 	n.log.commit = i
-	n.expireReportedCommit()
+	n.extCommitAdvanced()
 	n.configsCommitted(before)
 }

@@ -52,16 +52,6 @@ func (s *configStack) containsMember(id NodeID, commit Index) bool {
 	})
 }
 
-// mayListFormerDisk reports whether the configuration in effect at index i, or any later configuration, lists the member
-// with another disk than m's. The result is also true if a compaction has discarded the configuration at i.
-func (s *configStack) mayListFormerDisk(m Member, i Index) bool {
-	first := s.at(i).At.Index
-	return first > i || slices.ContainsFunc(s.stack, func(c ConfigAt) bool {
-		listed, _ := c.Config.Find(m.ID)
-		return c.At.Index >= first && listed.Incarnation != 0 && listed.Incarnation != m.Incarnation
-	})
-}
-
 // truncate removes the configurations at or after the given log index. It returns the index of the oldest
 // removed configuration and true, or 0 and false if it removed none.
 func (s *configStack) truncate(from Index) (Index, bool) {

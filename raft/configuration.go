@@ -3,7 +3,6 @@ package raft
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"sort"
 )
@@ -37,63 +36,17 @@ func (m Member) votes() bool { return m.Voter || m.OldVoter }
 
 // Clone returns a deep copy of c.
 func (c Configuration) Clone() Configuration {
-	return Configuration{Members: slices.Clone(c.Members), Context: slices.Clone(c.Context), Lineage: c.Lineage}
-}
-
-// Check verifies the invariants and size limits of c. Its errors wrap ErrBadConfiguration. An empty
-// configuration is valid: a joining member has one until it receives the cluster's configuration.
-func (c *Configuration) Check() error {
-	if len(c.Members) > MembersMax || len(c.Context) > ContextBytesMax {
-		return badConfiguration("too large")
-	}
-	if c.Lineage.Origin > Forced {
-		return badConfiguration("unknown origin of the lineage")
-	}
-	voters, leaving := 0, false
-	for i := range c.Members {
-		m := &c.Members[i]
-		switch {
-		case m.ID == 0:
-			return badConfiguration("member ID 0 is invalid")
-		case i > 0 && c.Members[i-1].ID >= m.ID:
-			return badConfiguration("members are not sorted")
-		case len(m.Address) > AddressBytesMax:
-			return badConfiguration("address too long")
-		case m.Leaving && m.Voter:
-			return badConfiguration("a leaving member is an incoming voter")
-		case m.Joining && m.votes():
-			return badConfiguration("a joining member is a voter")
-		}
-		if m.Voter {
-			voters++
-		}
-		leaving = leaving || m.Leaving
-	}
-	if len(c.Members) > 0 && voters == 0 {
-		return badConfiguration("no voter")
-	}
-	if leaving && !c.Joint() {
-		return badConfiguration("a member is leaving outside a joint configuration")
-	}
-	return nil
-}
-
-// contextBytesReserved is the least room that reservedBytes counts for a context, so that a removal with a request ID
-// as its context is possible at any size.
-const contextBytesReserved = 64
-
-// reservedBytes returns the size of c for Config.ConfigurationBytesMax. The size includes the longest lineage, which a
-// leader may add without a proposal.
-func (c Configuration) reservedBytes() int {
-	c.Lineage = Lineage{Index: math.MaxUint64, RevisionFloor: math.MaxUint64}
-	return len(AppendConfiguration(nil, c)) + max(contextBytesReserved-len(c.Context), 0)
+	c.Members = slices.Clone(c.Members)
+	c.Context = slices.Clone(c.Context)
+	return c
 }
 
 func badConfiguration(why string) error { return fmt.Errorf("%w: %s", ErrBadConfiguration, why) }
 
 // change returns the final configuration that results from applying ch to c. c must not be joint.
 func (c *Configuration) change(ch ConfigChange) (Configuration, error) {
-	next := Configuration{Context: ch.Context, Lineage: c.Lineage}
+	next := *c
+	next.Members, next.Context = nil, ch.Context
 	if !ch.distinct() {
 		return next, badConfiguration("duplicate member")
 	}
@@ -125,10 +78,7 @@ func (ch *ConfigChange) distinct() bool {
 	return len(slices.Compact(ids)) == len(ch.Set)+len(ch.Remove)
 }
 
-// set adds the member m to c, or replaces the member with the same ID. If m.Incarnation, the ID of the
-// member's disk, is 0, the existing value is kept. set refuses to change a voter's incarnation, because a new
-// disk lacks the votes and entries on which earlier quorums relied. The voter must be demoted to learner
-// first. An empty m.Address also keeps the existing value.
+// set adds the member m to c, or replaces the member with the same ID. An empty m.Address keeps the existing value.
 func (c *Configuration) set(m Member) error {
 	m.OldVoter, m.Leaving = false, false
 	k, found := slices.BinarySearchFunc(c.Members, m.ID, func(m Member, id NodeID) int {
@@ -140,11 +90,8 @@ func (c *Configuration) set(m Member) error {
 	}
 	old := c.Members[k]
 	m.Address = cmp.Or(m.Address, old.Address)
-	if m.Incarnation == 0 {
-		m.Incarnation = old.Incarnation
-	}
-	if old.Incarnation != 0 && m.Incarnation != old.Incarnation && (old.Voter || m.Voter) {
-		return badConfiguration("a voter's incarnation can't change")
+	if err := m.extReplaces(old); err != nil {
+		return err
 	}
 	c.Members[k] = m
 	return nil
@@ -184,7 +131,8 @@ func (c *Configuration) joint(next Configuration) Configuration {
 
 // final returns the configuration that follows the joint configuration c (C-new in Raft §6).
 func (c *Configuration) final() Configuration {
-	f := Configuration{Context: slices.Clone(c.Context), Lineage: c.Lineage}
+	f := *c
+	f.Members, f.Context = nil, slices.Clone(c.Context)
 	for _, m := range c.Members {
 		if !m.Leaving {
 			m.OldVoter = false

@@ -20,7 +20,7 @@ var handlers = [4][messageTypes]handler{
 	},
 	PreCandidate: {
 		RequestPreVote: (*Node).onRequestPreVote, RequestPreVoteReply: (*Node).onPreVoteReply,
-		RequestVote: (*Node).onRequestVote, RequestVoteReply: (*Node).onVoteAfterTimeout,
+		RequestVote: (*Node).onRequestVote, RequestVoteReply: (*Node).onStale,
 		AppendEntries: (*Node).onAppendEntries, AppendEntriesReply: (*Node).onStale,
 		Heartbeat: (*Node).onHeartbeat, HeartbeatReply: (*Node).onStale,
 		InstallSnapshot: (*Node).onInstallSnapshot, TimeoutNow: (*Node).onTimeoutNow,
@@ -55,7 +55,7 @@ func (t MessageType) fromLeader() bool {
 // Receive processes a message from a peer. A malformed, misrouted or stale message is dropped and
 // reported as an Event. The caller must not modify m.Entries afterwards.
 func (n *Node) Receive(m Message) {
-	if n.halted() {
+	if n.extHalted() {
 		return
 	}
 	n.received = m
@@ -64,22 +64,17 @@ func (n *Node) Receive(m Message) {
 }
 
 // receive validates a message, applies the paper's rules for terms (Raft Figure 2, "Rules for Servers"), and
-// calls the handler for this member's role and the message type. The checks in screenSender, screenStall and
-// screenLeader are not in the paper. They deal with disks that have lost data or hang, and with divergent histories.
+// calls the handler for this member's role and the message type.
 func (n *Node) receive(m *Message) {
 	if why := n.checkMessage(m); why != ReasonNone {
 		n.drop(m, why)
 		return
 	}
-	n.clearSuspicion(m)
-	if !n.screenSender(m) || !n.screenStall(m) {
+	if n.extIntercepts(m) {
 		return
 	}
 	if m.Term < n.term {
 		n.onOldTerm(m)
-		return
-	}
-	if !n.screenLeader(m) {
 		return
 	}
 	if m.Term > n.term && !n.enterTerm(m) {
@@ -92,60 +87,12 @@ func (n *Node) receive(m *Message) {
 	n.drop(m, ReasonUnexpected)
 }
 
-// screenSender checks that the sender of m can be trusted, and reports whether the caller should continue to
-// process m. It rejects m if the sender belongs to another cluster history (ext_lineage.go), or if the sender's
-// disk was wiped (ext_incarnation.go) or replaced with an older copy (ext_rollback.go). It also consumes Announce and
-// Disown messages, which exist only to detect such older copies. These checks are not in the paper.
-func (n *Node) screenSender(m *Message) bool {
-	if n.otherLineage(m) {
-		n.drop(m, ReasonOtherLineage)
-		return false
-	}
-	if m.Type == Disown {
-		// A Disown message says that this member's own disk was replaced with an older copy. The sender's
-		// disk is not checked, because the message only passes on evidence about this member.
-		n.onDisown(m)
-		return false
-	}
-	// Check that the sender has the disk (incarnation) recorded for its ID. A leader's message is accepted
-	// even if the disk differs: a quorum elected that leader, possibly under a configuration that this member
-	// has not received yet.
-	switch accepted := n.acceptsIncarnation(m.From, m.Incarnation); {
-	case !accepted && !m.Type.fromLeader() && !n.mayBeRebound(m):
-		n.onWrongIncarnation(m)
-		return false
-	case accepted && !n.checkEpoch(m):
-		n.disown(m)
-		return false
-	}
-	return m.Type != Announce // an Announce needs nothing beyond checkEpoch above
-}
-
-// screenLeader reports whether the caller should continue to process m. It rejects a leader's message if the
-// leader's log contradicts this member's (ext_conflict.go), or if a peer has reported a committed entry of a later
-// term (ext_peer_reports.go). These checks are not in the paper.
-func (n *Node) screenLeader(m *Message) bool {
-	if n.haltOnConflict(m) {
-		return false
-	}
-	if m.Type.fromLeader() && n.peerReports.deposed(m.Term) {
-		n.drop(m, ReasonLowerTerm)
-		return false
-	}
-	return true
-}
-
 // enterTerm is called for a message whose term is higher than this member's, and normally makes this member a
 // follower in that term (Raft Figure 2, "Rules for Servers"). It reports whether the caller should continue
 // to process the message.
 func (n *Node) enterTerm(m *Message) bool {
-	if m.Type == RequestPreVote && n.awaitsDisks() {
-		n.drop(m, ReasonAwaitsDisk)
-		return false
-	}
 	switch m.Type {
 	case RequestPreVote:
-		n.releaseDeposedLeader(m)
 		return true // a pre-vote only proposes a term
 	case RequestPreVoteReply:
 		if !m.Reject {
@@ -159,7 +106,6 @@ func (n *Node) enterTerm(m *Message) bool {
 			n.refuseVote(m, why)
 			return false
 		}
-		n.warnOfSlowVote(m)
 	}
 	leader := NodeID(0)
 	if m.Type.fromLeader() {
@@ -182,82 +128,10 @@ func (n *Node) onOldTerm(m *Message) {
 	case AppendEntries, InstallSnapshot:
 		n.drop(m, ReasonLowerTerm)
 		n.sendInTerm(Message{Type: AppendEntriesReply, To: m.From, Reject: true, RejectedPrev: m.Prev})
-	case RequestVoteReply:
-		n.drop(m, ReasonLowerTerm)
-		n.slow.seen = true // a late vote, or a voter's warning, suggests slow disks (ext_slow_disk.go)
 	default:
 		n.drop(m, ReasonLowerTerm)
 	}
 }
 
-// onWrongIncarnation rejects a message from a sender whose disk ([Incarnation]) is not the one
-// recorded for its member ID.
-func (n *Node) onWrongIncarnation(m *Message) {
-	if m.Type == RequestVote || m.Type == RequestPreVote {
-		n.refuseVote(m, ReasonWrongIncarnation)
-		return
-	}
-	n.drop(m, ReasonWrongIncarnation)
-}
-
 // onStale drops a message that is obsolete in this member's current role, such as a late reply.
 func (n *Node) onStale(m *Message) { n.drop(m, ReasonStale) }
-
-// Upper bounds on the indexes and terms in a message, so that arithmetic on them cannot overflow.
-const (
-	indexMax = Index(1) << 62
-	termMax  = Term(1) << 62
-)
-
-// checkMessage returns the reason why m is misrouted or malformed, or ReasonNone. Handlers rely on
-// these checks.
-func (n *Node) checkMessage(m *Message) Reason {
-	switch {
-	case m.To != n.cfg.ID:
-		return ReasonMisrouted
-	case m.From == 0 || m.From == n.cfg.ID || m.Incarnation == 0,
-		m.Type == MessageNone || m.Type >= messageTypes,
-		m.Unsynced && !m.Type.mayBeUnsynced(),
-		m.Term > termMax || m.LogEnd.Term > m.Term,
-		max(m.LogEnd.Index, m.Prev.Index, m.Commit, m.Match, m.RejectedPrev.Index, m.Hint.Index) > indexMax,
-		m.Epoch.Term > termMax || m.Epoch.Last > indexMax:
-		return ReasonMalformed
-	}
-	ok := true
-	switch m.Type {
-	case RequestPreVote, RequestVote, Heartbeat, TimeoutNow:
-		ok = m.Term > 0
-	case AppendEntries:
-		ok = m.Term > 0 && checkEntries(m)
-	case InstallSnapshot:
-		ok = m.Snapshot != nil && m.Snapshot.Last.Index > 0 && m.Snapshot.Last.Term <= m.Term &&
-			m.Snapshot.Check() == nil
-	case Disown:
-		ok = m.Fence != nil
-	case ReadIndex, ReadIndexReply:
-		ok = m.Read != ReadID{}
-	}
-	if !ok {
-		return ReasonMalformed
-	}
-	return ReasonNone
-}
-
-// checkEntries reports whether the entries of m are contiguous after m.Prev, their terms never
-// decrease or exceed m.Term, and every configuration entry can be decoded.
-func checkEntries(m *Message) bool {
-	before := m.Prev
-	for k := range m.Entries {
-		e := &m.Entries[k]
-		if e.Index != before.Index+1 || e.Term < before.Term || e.Term == 0 || e.Type > EntryConfig {
-			return false
-		}
-		if e.Type == EntryConfig {
-			if _, err := DecodeConfiguration(e.Data); err != nil {
-				return false
-			}
-		}
-		before = e.ID()
-	}
-	return before.Term <= m.Term
-}

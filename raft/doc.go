@@ -12,7 +12,8 @@
 //
 // The sections from "Leader election" to "Differences from the paper" describe the
 // algorithm of the Raft paper and thesis. The sections titled "Extension" describe
-// Holdfast's own additions, and can be skipped on a first reading.
+// Holdfast's own additions. To skip the extensions, skip the files and the calls
+// whose names begin with ext, and the fields after the comment "Extensions:".
 //
 // # A minimal driver
 //
@@ -143,16 +144,14 @@
 // them from the driver, which responds with [Node.Loaded]. A follower that needs
 // compacted entries gets a snapshot.
 //
-// # Linearizable reads (read.go, ext_read_pipeline.go, heartbeat.go)
+// # Linearizable reads (read.go, heartbeat.go)
 //
 // Reads use ReadIndex (thesis §6.4) and append no entry. The leader records its
 // commit index, confirms its leadership with a round of heartbeats, and returns
 // the index. Pending reads share a round. Rounds are numbered within a term, and a
 // heartbeat response confirms only its own round and earlier ones. The leader asks
 // only a quorum of responsive members, and asks all members if those are late. It
-// serves no read until it has committed an entry in its term. While rounds take
-// two ticks or more, the leader starts up to one per tick, without waiting for the
-// rounds in flight.
+// serves no read until it has committed an entry in its term.
 //
 // Followers and learners forward reads to the leader; a voter's request counts as
 // that voter's confirmation. A leader change fails all pending reads, and each
@@ -208,8 +207,7 @@
 //
 //   - A read round goes to a quorum only, and the response to a later heartbeat may
 //     confirm an earlier round.
-//   - A follower's ReadIndex request counts as its confirmation of the leader, and so does
-//     any other request that carries a [Confirmation].
+//   - A follower's ReadIndex request counts as its confirmation of the leader.
 //
 // Membership:
 //
@@ -225,6 +223,11 @@
 //   - A member whose removal is appended but not committed may campaign (thesis
 //     §4.2.2). Some changes in a two-voter cluster cannot complete otherwise.
 //
+// # Extensions (extensions.go, ext_state.go, ext_message.go)
+//
+// The paper's files reach the extensions only through the hooks in extensions.go.
+// ext_state.go has the extensions' state, and ext_message.go their additions to messages.
+//
 // # Extension: faster failover (ext_succession.go, ext_suspicion.go)
 //
 // [Node.PeerClosed] skips the election timeout when the leader's process is known
@@ -234,7 +237,8 @@
 // without waiting for its turn.
 //
 // With Config.SuspectTicks, followers act in the same way if the leader is silent for
-// much longer than it has recently been.
+// much longer than it has recently been. PreVote requires a quorum of such followers,
+// so a leader that a quorum hears stays.
 //
 // After startup, [Node.ShortenFirstWait] shortens the first election timeout.
 //
@@ -244,7 +248,13 @@
 // comes last. The order decides the turns after a leader's exit, the first timeouts
 // after a leader's silence, and the target of a transfer that names none. A leader
 // transfers leadership to a voter with a higher priority once that voter has been
-// healthy for a while. The wait doubles if that voter keeps losing leadership.
+// healthy for a while. The wait doubles if that voter keeps losing leadership, because
+// some faults show only while a member leads. The same wait protects a transfer that an
+// operator or a sick disk has caused, so no message says why a transfer happened.
+//
+// No vote depends on the order, because the least preferred member may have the only log
+// that can win. Priorities are not in the configuration, because a priority describes a
+// machine, as its timeouts do.
 //
 // # Extension: slow, hung and full disks (ext_slow_disk.go, ext_stalled_disk.go, ext_full_disk_vote.go, ext_disk_space.go, ext_skip.go, ext_catch_up.go)
 //
@@ -257,7 +267,7 @@
 // that the follower can serve its clients from memory.
 //
 // While a full disk blocks the log, the driver can persist the term and vote
-// separately ([Node.Promise]), so that the member can still vote. Followers report a
+// separately ([Node.PendingVote]), so that the member can still vote. Followers report a
 // nearly full disk to the leader, which lets the driver transfer leadership to a
 // member with free space. The leader tells such a follower whether a quorum has space.
 //
@@ -265,10 +275,14 @@
 // in their place: its own ([Node.SkipTo]), or the leader's ([Node.OfferSnapshot]). A follower
 // can tell whether commits proceed without its disk ([Node.CatchingUp]).
 //
-// # Extension: lazy commit notification (ext_lazy_commit.go)
+// # Extension: fewer messages and waits (ext_lazy_commit.go, ext_read_pipeline.go, ext_confirmation.go, ext_idle.go)
 //
 // A follower without waiting clients can ask to learn the commit index with the next
 // entries or tick, which saves messages ([Node.SetLazyCommit]).
+//
+// While read rounds take two ticks or more, the leader starts up to one per tick, without
+// waiting for the rounds in flight. Any request of a follower that carries a
+// [Confirmation] confirms the leader, as a ReadIndex request does.
 //
 // # Extension: detecting wiped disks (ext_incarnation.go)
 //
@@ -289,7 +303,7 @@
 // [HighWaterMark] for every peer: the peer's latest Epoch and the highest term and index
 // that the peer has acknowledged or, as leader, reported durable.
 //
-// A later Epoch that starts below the mark, or two Lives with the same boot counter,
+// A later Epoch that starts below the mark, or two epochs with the same boot counter,
 // prove a rollback. From then on no vote or acknowledgement of that incarnation
 // counts, including earlier acknowledgements. A Disown message informs the member,
 // which halts and asks its driver to shut it down. A message from an earlier Epoch
@@ -330,11 +344,11 @@
 //     after a term change is dropped, and the new leader sends its own.
 //   - Automatic promotion of learners.
 //   - Repair of a corrupt log. The driver must not start a Node on a log with gaps.
-//   - Election priorities, and witness members that vote without storing data.
+//   - Witness members that vote without storing data.
 //
 // # Reading order
 //
-// Start with types.go and api.go (vocabulary), then node.go and dispatch.go
+// Start with types.go, message.go and api.go (vocabulary), then node.go and dispatch.go
 // (message dispatch), election.go, vote.go, append.go, replicate.go, commit.go and
 // persist.go. invariants.go states what holds between any two calls.
 // testdata/scripts/election.txt and replicate.txt show the messages of an election

@@ -8,10 +8,7 @@ import (
 // ballot records the responses to a vote or pre-vote request. Each member is counted once.
 type ballot struct {
 	granted, refused []NodeID
-	// timedOut holds the votes of an election that timed out in the current term. A pre-candidate keeps them
-	// because late votes can still win that election (see onVoteAfterTimeout). It is nil if there was no such
-	// election.
-	timedOut *ballot
+	extBallot
 }
 
 // record adds a member's response, unless the member has already responded.
@@ -27,8 +24,8 @@ func (b *ballot) record(id NodeID, granted bool) {
 }
 
 // clearRefusal forgets the given voter's refusal, so that the voter's next response is counted. A voter can
-// change its response: after refusing a pre-vote because it had a live leader, it grants the pre-vote if it
-// learns that the leader has exited.
+// change its response: after refusing a pre-vote because it had a live leader, it may grant the pre-vote once it has
+// lost that leader.
 func (b *ballot) clearRefusal(id NodeID) {
 	b.refused = slices.DeleteFunc(b.refused, func(other NodeID) bool { return other == id })
 }
@@ -52,12 +49,12 @@ func (n *Node) Campaign() {
 }
 
 // electionTimedOut starts a campaign, if this member may campaign. It is called after an election
-// timeout without a message from a leader, or when the leader is known to be gone.
+// timeout without a message from a leader.
 func (n *Node) electionTimedOut(why Reason) {
-	if n.mayCampaign() != ReasonNone || n.awaitsDisks() {
+	if n.mayCampaign() != ReasonNone || n.extSkipsCampaign() {
 		n.setLeader(0)
-		n.succession = succession{}
 		n.resetElectionTimer()
+		n.extCampaignSkipped()
 		return
 	}
 	n.campaign(why)
@@ -71,19 +68,8 @@ func (n *Node) electionTimedOut(why Reason) {
 // The bug of etcd #7280, a campaign while a committed configuration is not yet applied, cannot
 // occur here, because a configuration takes effect when it is appended.
 func (n *Node) mayCampaign() Reason {
-	switch {
-	case n.fence != nil:
-		return ReasonForgotten
-	case !n.ownIncarnationValid():
-		return ReasonWrongIncarnation
-	case n.conflict != 0:
-		return ReasonBelowCommit
-	case n.peerReports.excluded():
-		return ReasonNotVoter
-	case n.awaitsReports():
-		return ReasonStarted
-	case n.peerReports.lacksCommitted(n.log.end()):
-		return ReasonLogBehind
+	if why := n.extVetoesCampaign(); why != ReasonNone {
+		return why
 	}
 	for k := len(n.configs.stack) - 1; k >= 0; k-- {
 		c := &n.configs.stack[k]
@@ -105,7 +91,7 @@ func (n *Node) campaign(why Reason) {
 		n.event(EventCampaignRefused, no, 0, 0)
 		return
 	}
-	if n.cfg.DisablePreVote && !n.slow.seen {
+	if n.cfg.DisablePreVote && !n.extRequiresPreVote() {
 		n.becomeCandidate(why)
 		return
 	}
@@ -113,18 +99,14 @@ func (n *Node) campaign(why Reason) {
 }
 
 // becomePreCandidate starts the pre-vote phase: it asks the voters whether they would vote for this member in
-// the next term. If this member is a candidate whose election timed out, it keeps the votes received so far,
-// because late votes from voters with slow disks can still win that election (ext_slow_disk.go).
+// the next term.
 func (n *Node) becomePreCandidate(why Reason) {
-	timedOut := n.ballot.timedOut
-	if n.role == Candidate {
-		timedOut = &ballot{granted: n.ballot.granted, refused: n.ballot.refused}
-	}
+	empty := ballot{extBallot: n.extPreVoteBegins()}
 	n.leaveRole()
-	n.role, n.ballot.timedOut = PreCandidate, timedOut
+	n.role, n.ballot = PreCandidate, empty
 	n.setLeader(0)
 	n.resetElectionTimer()
-	n.retryCampaignSoon()
+	n.extBecamePreCandidate()
 	n.event(EventBecamePreCandidate, why, 0, 0)
 	n.ballot.record(n.cfg.ID, true) // a pre-vote is not binding, so it is not persisted
 	for _, m := range n.config().Members {
@@ -143,7 +125,7 @@ func (n *Node) becomeCandidate(why Reason) {
 	n.writer.dropUnsent()
 	n.role, n.term, n.vote = Candidate, n.term+1, n.cfg.ID
 	n.setLeader(0)
-	n.succession = succession{}
+	n.extTermChanged()
 	n.resetElectionTimer()
 	n.event(EventBecameCandidate, why, 0, 0)
 	transfer := why == ReasonTimeoutNow
@@ -156,7 +138,6 @@ func (n *Node) becomeCandidate(why Reason) {
 
 // countOwnVote counts the candidate's vote for itself once it is durable.
 func (n *Node) countOwnVote() {
-	n.noteVoteDurable()
 	if d := n.writer.durable; n.role == Candidate && d.Term == n.term && d.Vote == n.cfg.ID {
 		n.ballot.record(n.cfg.ID, true)
 		n.tally()
@@ -168,23 +149,15 @@ func (n *Node) countOwnVote() {
 // possible, this member becomes a follower.
 func (n *Node) tally() {
 	switch {
-	case n.ballot.won(n.config()) && !n.lacksFounder(&n.ballot):
+	case n.ballot.won(n.config()) && !n.extNeedsMoreVotes():
 		if n.role == PreCandidate {
 			n.becomeCandidate(ReasonPreVoteWon)
 			return
 		}
 		n.becomeLeader()
-	case n.ballot.lost(n.config()), n.founding() && len(n.ballot.refused) > 0:
-		n.noteElectionLost()
+	case n.ballot.lost(n.config()) || n.extConcedes():
 		n.becomeFollower(n.term, 0, ReasonElectionLost, 0)
-		n.retryCampaignSoon()
 	}
-}
-
-// lacksFounder reports whether the election would found a cluster, and b lacks a voter's vote (see founding).
-func (n *Node) lacksFounder(b *ballot) bool {
-	absent := func(m Member) bool { return m.votes() && !slices.Contains(b.granted, m.ID) }
-	return n.founding() && slices.ContainsFunc(n.config().Members, absent)
 }
 
 // onPreVoteReply counts a pre-vote response. A grant counts only if it is for the next term.
@@ -212,8 +185,8 @@ func (n *Node) becomeLeader() {
 	if n.writer.durable.Term != n.term {
 		panic(fmt.Sprintf("raft: became leader before term %d was durable", n.term))
 	}
-	if n.peerReports.lacksCommitted(n.log.end()) { // reported during the campaign, so a voter may have lost its disk
-		n.becomeFollower(n.term, 0, ReasonLogBehind, 0)
+	if why := n.extVetoesLeadership(); why != ReasonNone {
+		n.becomeFollower(n.term, 0, why, 0)
 		return
 	}
 	n.leaveRole()
@@ -223,8 +196,8 @@ func (n *Node) becomeLeader() {
 	n.leaderState = newLeaderState(n.log.last() + 1)
 	n.leaderState.uncommittedBytes = n.uncommittedInMemory()
 	n.syncProgress()
-	n.beginLineage()
-	n.appendOwn(EntryNoop, n.termStamp())
+	n.extBecameLeader()
+	n.appendOwn(EntryNoop, n.extNoopData())
 	n.event(EventBecameLeader, ReasonElectionWon, 0, n.leaderState.noop)
 }
 
@@ -234,17 +207,4 @@ func (n *Node) uncommittedInMemory() int {
 		return 0
 	}
 	return payloadBytes(n.log.tail.slice(from, n.log.last()))
-}
-
-// ShortenFirstWait speeds up the first election after startup. It advances the election timer so that at most
-// `left` ticks remain, plus the timeout's random part. The driver calls it once the peers are reachable, and
-// should allow a few heartbeat intervals, long enough to hear from an existing leader.
-//
-// ShortenFirstWait has no effect unless this member is a follower that knows no leader. The other members
-// rely on a voter not campaigning for a full election timeout after it has heard from its leader.
-func (n *Node) ShortenFirstWait(left int) {
-	if n.role != Follower || n.leader != 0 || n.fence != nil {
-		return
-	}
-	n.electionElapsed = max(n.electionElapsed, n.cfg.ElectionTicks-left)
 }

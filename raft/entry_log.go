@@ -13,8 +13,8 @@ package raft
 type entryLog struct {
 	terms  termTable
 	tail   tail
-	stamps Stamps
 	commit Index
+	extEntryLog
 }
 
 func (l *entryLog) last() Index  { return l.terms.last }
@@ -35,7 +35,7 @@ func (l *entryLog) id(i Index) EntryID { return EntryID{Term: l.term(i), Index: 
 func (l *entryLog) append(e Entry) {
 	l.terms.append(e.ID())
 	l.tail.append(e)
-	l.stamps = l.stamps.With(&e)
+	l.extAppended(&e)
 }
 
 // truncate removes the entries at and after the given index. They must be uncommitted.
@@ -45,7 +45,7 @@ func (l *entryLog) truncate(from Index) {
 	}
 	l.terms.truncate(from)
 	l.tail.truncate(from)
-	l.stamps = l.stamps.UpTo(from - 1)
+	l.extTruncated(from)
 }
 
 // reset empties the log after a snapshot was installed. id is the snapshot's last entry.

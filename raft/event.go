@@ -75,9 +75,9 @@ const (
 	EventWriteSuperseded
 	// EventMemberDropped: the leader stopped replicating to Peer, a removed member.
 	EventMemberDropped
-	// EventMemberForgot: Peer's disk was rolled back to an older copy, so its votes and
+	// EventMemberLostState: Peer's disk was rolled back to an older copy, so its votes and
 	// acknowledgements no longer count. Index is the last index that Peer had acknowledged.
-	EventMemberForgot
+	EventMemberLostState
 	// EventDisowned: Peer has detected that this member's disk was rolled back. The member halts.
 	EventDisowned
 	// EventConflict: the log of the leader Peer contradicts this member's, which is
@@ -179,9 +179,9 @@ const (
 	ReasonOverloaded
 	// ReasonTold: the removed member has acknowledged its removal.
 	ReasonTold
-	// ReasonForgotten: a member's disk has lost state that the member had acknowledged, or the
+	// ReasonStateLost: a member's disk has lost state that the member had acknowledged, or the
 	// message comes from an earlier run of the sender's process (see [Epoch]).
-	ReasonForgotten
+	ReasonStateLost
 	// ReasonOtherLineage: the sender belongs to another cluster history (see [Lineage]).
 	ReasonOtherLineage
 	// ReasonAwaitsDisk: the current term's election is waiting for a disk write. This member, or a voter

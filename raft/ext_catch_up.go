@@ -17,17 +17,18 @@ type catchUp struct {
 	ticksLeft int
 }
 
-// noteLeaderProgress updates n.catchUp from the leader's AppendEntries, whose last entry has the given index.
-func (n *Node) noteLeaderProgress(m *Message, last Index) {
-	c := &n.catchUp
+// noteLeaderProgress updates n.diskHealth.catchUp from the leader's AppendEntries.
+func (n *Node) noteLeaderProgress(m *Message) {
+	last := m.Prev.Index + Index(len(m.Entries))
+	c := &n.diskHealth.catchUp
 	if m.Commit > max(last, n.log.last()) {
 		c.target = m.Commit
 	}
 	if c.awaited == 0 {
-		c.awaited = m.Match
+		c.awaited = m.LeaderDurableIndex()
 	}
 	if m.Commit >= c.awaited {
-		c.awaited = m.Match
+		c.awaited = m.LeaderDurableIndex()
 		c.ticksLeft = max(n.cfg.ElectionTicks/2, 3*n.cfg.HeartbeatTicks)
 	}
 }
@@ -36,5 +37,5 @@ func (n *Node) noteLeaderProgress(m *Message, last Index) {
 // sent to it, while the other members keep committing the leader's entries. No commit then waits for this member's disk.
 // Once a commit does, the result is false within half an election timeout or three heartbeat intervals, whichever is more.
 func (n *Node) CatchingUp() bool {
-	return n.catchUp.ticksLeft > 0 && n.writer.persisted < min(n.catchUp.target, n.log.commit)
+	return n.diskHealth.catchUp.ticksLeft > 0 && n.writer.persisted < min(n.diskHealth.catchUp.target, n.log.commit)
 }

@@ -14,7 +14,7 @@ func (n *Node) Confirmation() Confirmation {
 	if n.halted() || !n.voteDurable() || !n.reportOf(n.leader).ReadsConfirmations {
 		return Confirmation{}
 	}
-	return Confirmation{Term: n.term, Nonce: n.life.Nonce}
+	return Confirmation{Term: n.term, Nonce: n.identity.epoch.Nonce}
 }
 
 // ConfirmedBy returns a read index for the requests that a peer has sent with c. It returns false unless this member
@@ -27,7 +27,7 @@ func (n *Node) ConfirmedBy(peer NodeID, c Confirmation) (Index, bool) {
 	if n.role != Leader || n.halted() || c.Term != n.term || n.log.commit < n.leaderState.noop {
 		return 0, false
 	}
-	mark := n.peerMarks.find(peer)
+	mark := n.identity.peerMarks.find(peer)
 	if mark == nil || c.Nonce == 0 || c.Nonce != mark.Nonce || !n.acceptsIncarnation(peer, mark.Incarnation) {
 		return 0, false
 	}

@@ -56,7 +56,7 @@ func (n *Node) haltOnConflict(m *Message) bool {
 	found := m.Type == AppendEntries && n.log.contradictsEntries(m) ||
 		m.Type == InstallSnapshot && n.log.contradictsSnapshot(m.Snapshot)
 	if found {
-		n.conflict = m.From
+		n.identity.conflict = m.From
 		n.becomeFollower(n.term, 0, ReasonBelowCommit, m.From)
 		n.event(EventConflict, ReasonBelowCommit, m.From, n.log.commit)
 	}
@@ -66,4 +66,21 @@ func (n *Node) haltOnConflict(m *Message) bool {
 // halted reports whether this member has stopped sending and accepting messages. It halts if a peer finds that
 // this member's disk was rolled back, or if a leader's log contradicts this member's history. A Node never
 // leaves this state.
-func (n *Node) halted() bool { return n.fence != nil || n.conflict != 0 }
+func (n *Node) halted() bool { return n.identity.fence != nil || n.identity.conflict != 0 }
+
+// screenLeader reports whether the caller should continue to process m. It rejects a leader's message if the
+// leader's log contradicts this member's, or if a peer has reported a committed entry of a later
+// term (ext_peer_reports.go).
+func (n *Node) screenLeader(m *Message) bool {
+	if m.Term < n.term {
+		return true // the rules for terms reject m
+	}
+	if n.haltOnConflict(m) {
+		return false
+	}
+	if m.Type.fromLeader() && n.identity.peerReports.deposed(m.Term) {
+		n.drop(m, ReasonLowerTerm)
+		return false
+	}
+	return true
+}

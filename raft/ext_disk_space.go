@@ -5,39 +5,41 @@ import "slices"
 // This file tracks which members are low on disk space. It is an extension to Raft.
 //
 // A member whose disk is nearly full keeps voting and appending entries for as long as it can. It
-// reports the condition to the leader by setting Reject in each HeartbeatReply. The leader can then
+// reports the condition to the leader in each HeartbeatReply (Message.LowSpace). The leader can then
 // transfer leadership to a member with free space, and can tell when no quorum is able to store
-// more entries. In return, the leader sets Reject in each Heartbeat to such a member while the
-// other members form a quorum that has space.
+// more entries. In return, each Heartbeat to such a member says whether the other members form a quorum that
+// has space (Message.QuorumHasSpace).
 
 // SetLowSpace sets whether this member's disk is nearly full.
-func (n *Node) SetLowSpace(noRoom bool) { n.noRoom = noRoom }
+func (n *Node) SetLowSpace(lowSpace bool) { n.diskHealth.lowSpace = lowSpace }
 
 // QuorumLacksSpace reports whether commits will soon stall for lack of disk space. That is the case if some
 // member's disk is nearly full, and the reachable members with free space do not form a quorum. Only a leader
 // knows about its peers' disks, from their heartbeat responses. Any other member considers only its own disk.
 func (n *Node) QuorumLacksSpace() bool {
-	full := n.noRoom || n.role == Leader && slices.ContainsFunc(n.leaderState.progress, func(p *progress) bool { return p.noRoom })
-	return full && !n.quorumHasRoom(!n.noRoom, func(*progress) bool { return true })
+	full := n.diskHealth.lowSpace || n.role == Leader && slices.ContainsFunc(n.leaderState.progress, func(p *progress) bool { return p.lowSpace })
+	return full && !n.spaceForQuorum(!n.diskHealth.lowSpace, func(*progress) bool { return true })
 }
 
 // PeersHaveQuorum reports whether this member is the leader and its reachable peers with free space
 // form a quorum without it. Entries can then be committed without the leader's disk.
-func (n *Node) PeersHaveQuorum() bool { return n.quorumHasRoom(false, (*progress).replied) }
+func (n *Node) PeersHaveQuorum() bool { return n.spaceForQuorum(false, (*progress).replied) }
 
-// OthersHaveRoom reports whether this member is a follower whose disk is nearly full, and the leader's last heartbeat said
+// QuorumHasSpace reports whether this member is a follower whose disk is nearly full, and the leader's last heartbeat said
 // that a quorum has space. Entries can then be committed without this member's disk.
-func (n *Node) OthersHaveRoom() bool { return n.role == Follower && n.leader != 0 && n.othersHaveRoom }
-
-// hasRoomWithout reports whether the follower p has a nearly full disk, and other members form a quorum that has space.
-func (n *Node) hasRoomWithout(p *progress) bool {
-	return p.noRoom && n.quorumHasRoom(!n.noRoom, (*progress).replied)
+func (n *Node) QuorumHasSpace() bool {
+	return n.role == Follower && n.leader != 0 && n.diskHealth.quorumHasSpace
 }
 
-// quorumHasRoom reports whether the members with free disk space form a quorum. This member is included if
+// quorumHasSpaceWithout reports whether the follower p has a nearly full disk, and other members form a quorum that has space.
+func (n *Node) quorumHasSpaceWithout(p *progress) bool {
+	return p.lowSpace && n.spaceForQuorum(!n.diskHealth.lowSpace, (*progress).replied)
+}
+
+// spaceForQuorum reports whether the members with free disk space form a quorum. This member is included if
 // `own` is true. A peer p is included if it is active (see progress.active), has free space, and satisfies
 // counts(p). Only a leader tracks its peers, so in any other role no peer is included.
-func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
+func (n *Node) spaceForQuorum(own bool, counts func(*progress) bool) bool {
 	return n.config().quorum(func(id NodeID) bool {
 		if id == n.cfg.ID {
 			return own
@@ -46,7 +48,7 @@ func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
 			return false
 		}
 		p := n.leaderState.find(id)
-		return p != nil && !p.noRoom && p.active(n.cfg.ElectionTicks) && counts(p)
+		return p != nil && !p.lowSpace && p.active(n.cfg.ElectionTicks) && counts(p)
 	})
 }
 
@@ -91,7 +93,7 @@ func (n *Node) Successor(passOver func(NodeID) bool) NodeID {
 		return 0
 	}
 	fits := func(p *progress) bool {
-		return p.active(n.cfg.ElectionTicks) && p.replied() && !p.noRoom && p.state == Replicate && !passOver(p.id)
+		return p.active(n.cfg.ElectionTicks) && p.replied() && !p.lowSpace && p.state == Replicate && !passOver(p.id)
 	}
 	if p := n.preferredTo(n.leaderState.mostUpToDate(n.config(), fits), fits); p != nil {
 		return p.id

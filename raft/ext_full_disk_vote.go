@@ -4,24 +4,24 @@ package raft
 //
 // A log write that fails for lack of space blocks all later writes. If votes were blocked too, a
 // full disk could leave the cluster without a leader. The driver therefore has preallocated space
-// for the term and the vote. It reads them with Promise, writes them there, and calls Promised,
+// for the term and the vote. It reads them with PendingVote, writes them there, and calls VotePersisted,
 // which releases the messages that depend only on the term and the vote.
 
-// Promise returns the current term and vote, and whether they have yet to be made durable. The driver calls
-// Promise while a log write is blocked by a full disk. It then writes the term and vote to preallocated space
-// and calls [Node.Promised], so that the member can still vote.
-func (n *Node) Promise() (h HardState, due bool) {
+// PendingVote returns the current term and vote, and whether they have yet to be made durable. The driver calls
+// PendingVote while a log write is blocked by a full disk. It then writes the term and vote to preallocated space
+// and calls [Node.VotePersisted], so that the member can still vote.
+func (n *Node) PendingVote() (h HardState, due bool) {
 	d := n.writer.durable
 	return HardState{Term: n.term, Vote: n.vote}, d.Term != n.term || d.Vote != n.vote
 }
 
-// Promised tells the Node that the driver has made the term and vote in h durable outside the log, because a
-// full disk blocks the log write (see [Node.Promise]). The Node then sends the messages that were waiting
+// VotePersisted tells the Node that the driver has made the term and vote in h durable outside the log, because a
+// full disk blocks the log write (see [Node.PendingVote]). The Node then sends the messages that were waiting
 // only for the term and vote. Acknowledgements of entries keep waiting for [Node.Persisted].
-func (n *Node) Promised(h HardState) {
+func (n *Node) VotePersisted(h HardState) {
 	w := &n.writer
 	w.durable, w.issuedState = w.durable.withNewerVote(h), w.issuedState.withNewerVote(h)
-	if _, due := n.Promise(); due {
+	if _, due := n.PendingVote(); due {
 		return
 	}
 	w.removeWaiting(func(m Message) bool {
@@ -31,6 +31,7 @@ func (n *Node) Promised(h HardState) {
 		n.out.Send = append(n.out.Send, m)
 		return true
 	})
+	n.noteVoteDurable()
 	n.countOwnVote()
 }
 
@@ -42,7 +43,3 @@ func (h HardState) withNewerVote(o HardState) HardState {
 	}
 	return h
 }
-
-// acknowledgesEntries reports whether m is a successful AppendEntriesReply. That is the only
-// message that must wait for entries, and not just the term and vote, to be durable.
-func (m *Message) acknowledgesEntries() bool { return m.Type == AppendEntriesReply && !m.Reject }

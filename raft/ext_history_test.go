@@ -164,7 +164,7 @@ func TestLeaderIsHeldToItsDurableIndex(t *testing.T) {
 		n.Receive(Message{Type: AppendEntries, From: 2, To: 1, Incarnation: 102, Term: 2, Epoch: Epoch{Boot: 1, Nonce: 1},
 			Prev: EntryID{2, 9}, Entries: []Entry{{Term: 2, Index: 10, Type: EntryCommand}}, Commit: 10, Match: 9})
 		n.Receive(Message{Type: Announce, From: 2, To: 1, Incarnation: 102, Term: 2, Epoch: Epoch{Boot: 2, Nonce: 2, Term: 2, Last: last}})
-		if got := n.peerMarks.rolledBack(2); got != want {
+		if got := n.identity.peerMarks.rolledBack(2); got != want {
 			t.Errorf("restart with %d entries: disowned %t", last, got)
 		}
 	}

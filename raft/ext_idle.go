@@ -8,7 +8,7 @@ package raft
 // silence that makes it give up on its leader. With this margin, a driver that wakes up late still
 // processes the queued heartbeats in time.
 func (n *Node) IdleTicks() int {
-	if n.leader == 0 || !n.announced || n.halted() || n.needsPersist() {
+	if n.leader == 0 || !n.identity.announced || n.halted() || n.needsPersist() {
 		return 0
 	}
 	next := min(n.patience()/2, n.electionTimeout) - n.electionElapsed

@@ -5,6 +5,12 @@ import (
 	"slices"
 )
 
+// Incarnation is the ID of a member's disk, chosen at random when the member first starts with
+// empty storage. A member that loses its disk returns with a new incarnation, so peers can tell
+// that it no longer has its earlier votes and entries. The leader records ("binds") each member's
+// incarnation in the configuration, where 0 means that none is recorded yet.
+type Incarnation uint64
+
 // seenIncarnation records the disk ID ([Incarnation]) in the first message received from a peer. That ID
 // serves as the peer's expected disk until the configuration records one. Until a cluster is founded, the latest
 // disk counts instead: the election needs every voter, so a voter that has an earlier disk's entries prevents it.
@@ -26,13 +32,13 @@ func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 	}
 	k, found := n.findFirstSeen(from)
 	if !found {
-		n.firstSeen = slices.Insert(n.firstSeen, k, seenIncarnation{from, inc})
+		n.identity.firstSeen = slices.Insert(n.identity.firstSeen, k, seenIncarnation{from, inc})
 		return true
 	}
 	if n.founding() {
-		n.firstSeen[k].incarnation = inc
+		n.identity.firstSeen[k].incarnation = inc
 	}
-	return n.firstSeen[k].incarnation == inc
+	return n.identity.firstSeen[k].incarnation == inc
 }
 
 // mayBeRebound reports whether to accept m although the sender's disk ID ([Incarnation]) differs from the one
@@ -48,13 +54,13 @@ func (n *Node) mayBeRebound(m *Message) bool {
 }
 
 func (n *Node) findFirstSeen(id NodeID) (int, bool) {
-	return slices.BinarySearchFunc(n.firstSeen, id, func(b seenIncarnation, id NodeID) int { return cmp.Compare(b.id, id) })
+	return slices.BinarySearchFunc(n.identity.firstSeen, id, func(b seenIncarnation, id NodeID) int { return cmp.Compare(b.id, id) })
 }
 
-// pruneFirstSeen removes the records of n.firstSeen that are no longer needed. A record holds a peer's disk
+// pruneFirstSeen removes the records of n.identity.firstSeen that are no longer needed. A record holds a peer's disk
 // ID ([Incarnation]) only until the configuration records that ID or the peer is removed.
 func (n *Node) pruneFirstSeen() {
-	n.firstSeen = slices.DeleteFunc(n.firstSeen, func(b seenIncarnation) bool {
+	n.identity.firstSeen = slices.DeleteFunc(n.identity.firstSeen, func(b seenIncarnation) bool {
 		m, ok := n.config().Find(b.id)
 		return !ok || m.Incarnation != 0
 	})
@@ -113,7 +119,38 @@ func (n *Node) knownIncarnation(id NodeID) Incarnation {
 		return n.cfg.Incarnation
 	}
 	if k, ok := n.findFirstSeen(id); ok {
-		return n.firstSeen[k].incarnation
+		return n.identity.firstSeen[k].incarnation
 	}
 	return 0
+}
+
+// onWrongIncarnation rejects a message from a sender whose disk ([Incarnation]) is not the one
+// recorded for its member ID.
+func (n *Node) onWrongIncarnation(m *Message) {
+	if m.Type == RequestVote || m.Type == RequestPreVote {
+		n.refuseVote(m, ReasonWrongIncarnation)
+		return
+	}
+	n.drop(m, ReasonWrongIncarnation)
+}
+
+// mayListFormerDisk reports whether the configuration in effect at index i, or any later configuration, lists the member
+// with another disk than m's. The result is also true if a compaction has discarded the configuration at i.
+func (s *configStack) mayListFormerDisk(m Member, i Index) bool {
+	first := s.at(i).At.Index
+	return first > i || slices.ContainsFunc(s.stack, func(c ConfigAt) bool {
+		listed, _ := c.Config.Find(m.ID)
+		return c.At.Index >= first && listed.Incarnation != 0 && listed.Incarnation != m.Incarnation
+	})
+}
+
+// inheritIncarnation keeps the recorded disk ID if the updated record m has none. It refuses to change a voter's
+// incarnation, because a new disk lacks the votes and entries on which earlier quorums relied. The voter must be demoted
+// to learner first.
+func (m *Member) inheritIncarnation(old Member) error {
+	m.Incarnation = cmp.Or(m.Incarnation, old.Incarnation)
+	if old.Incarnation != 0 && m.Incarnation != old.Incarnation && (old.Voter || m.Voter) {
+		return badConfiguration("a voter's incarnation can't change")
+	}
+	return nil
 }

@@ -11,22 +11,9 @@ package raft
 
 // SetLazyCommit sets whether this member accepts delayed commit index updates. The leader then saves messages
 // by sending a new commit index with its next entries or on its next tick. This member passes the setting to
-// the leader in each successful AppendEntriesReply, whose Commit field is non-zero only if lazy is true.
+// the leader in each successful AppendEntriesReply ([Message.LazyCommit]).
 func (n *Node) SetLazyCommit(lazy bool) { n.lazyCommit = lazy }
 
-// sendCommit sends the current commit index to the follower p, in an empty AppendEntries. It does nothing if
-// that index was already sent, or if the leader is not pipelining entries to the follower.
-func (n *Node) sendCommit(p *progress) {
-	if p.state == Replicate && p.commitSent < n.log.commit && p.next >= n.log.first() {
-		n.sendAppend(p, nil)
-	}
-}
-
-// sendCommitUnlessLazy sends the current commit index to the follower p, if the follower needs it now. A
-// follower that accepts delayed updates (see Node.SetLazyCommit) needs it now only if one of its reads is
-// waiting for that index.
-func (n *Node) sendCommitUnlessLazy(p *progress) {
-	if !p.lazyCommit || p.commitSent < p.readIndex {
-		n.sendCommit(p)
-	}
-}
+// commitMayWait reports whether the follower p accepts delayed updates of the commit index (see Node.SetLazyCommit), and
+// has no read that waits for such an update.
+func (p *progress) commitMayWait() bool { return p.lazyCommit && p.commitSent >= p.readIndex }

@@ -1,5 +1,7 @@
 package raft
 
+import "slices"
+
 // Lineage is the identity of a cluster's history. Two clusters that were bootstrapped with the same
 // settings have the same cluster ID and member IDs, and use the same terms and indexes for
 // different entries. Only their lineages tell them apart. Every configuration inherits the lineage
@@ -64,10 +66,10 @@ func (n *Node) addLineage(c *Configuration) {
 	if !n.needsLineage(c) {
 		return
 	}
-	c.Lineage.ID, c.Lineage.Index = n.ids.Uint64()|1, n.log.last()+1
+	c.Lineage.ID, c.Lineage.Index = n.identity.ids.Uint64()|1, n.log.last()+1
 	if c.Lineage.Origin == Restored {
 		c.Lineage.RevisionFloor = max(c.Lineage.RevisionFloor, n.cfg.RevisionFloor)
-		for _, r := range n.peerReports.list {
+		for _, r := range n.identity.peerReports.list {
 			c.Lineage.RevisionFloor = max(c.Lineage.RevisionFloor, r.RevisionFloor)
 		}
 	}
@@ -83,18 +85,18 @@ func (c *Configuration) lineageOf(id NodeID, disk Incarnation) uint64 {
 	return 0
 }
 
-// updateLineage sets n.lineage, the ID of the cluster history to which this member belongs, from the
+// updateLineage sets n.identity.lineage, the ID of the cluster history to which this member belongs, from the
 // committed configuration. Messages with another ID are rejected, so the ID must not come from an uncommitted
 // entry, which could still be truncated.
 func (n *Node) updateLineage() {
 	committed := n.configs.at(n.log.commit)
-	n.lineage = committed.Config.lineageOf(n.cfg.ID, n.cfg.Incarnation)
+	n.identity.lineage = committed.Config.lineageOf(n.cfg.ID, n.cfg.Incarnation)
 }
 
 // otherLineage reports whether the sender of m belongs to a different cluster history ([Lineage]) than this
 // member. The result is false if either member has not committed a lineage yet.
 func (n *Node) otherLineage(m *Message) bool {
-	return m.Lineage != 0 && n.lineage != 0 && m.Lineage != n.lineage
+	return m.Lineage != 0 && n.identity.lineage != 0 && m.Lineage != n.identity.lineage
 }
 
 // Lineage returns the ID of the cluster history (see the type [Lineage]) to which the member belongs
@@ -108,4 +110,10 @@ func (s Status) Votes() bool {
 	c := &s.Committed.Config
 	m, ok := c.Find(s.ID)
 	return ok && m.Incarnation == s.Incarnation && m.Voter && (m.OldVoter || !c.Joint())
+}
+
+// lacksFounder reports whether the election would found a cluster, and b lacks a voter's vote (see founding).
+func (n *Node) lacksFounder(b *ballot) bool {
+	absent := func(m Member) bool { return m.votes() && !slices.Contains(b.granted, m.ID) }
+	return n.founding() && slices.ContainsFunc(n.config().Members, absent)
 }

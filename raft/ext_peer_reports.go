@@ -43,7 +43,7 @@ type peerReports struct {
 // Report records the state that a peer reported about itself when it connected, such as its last committed
 // entry. The driver calls Report before it delivers that peer's first message.
 func (n *Node) Report(r PeerReport) {
-	w := &n.peerReports
+	w := &n.identity.peerReports
 	w.list = slices.DeleteFunc(w.list, func(old PeerReport) bool {
 		return old.ID == r.ID || len(w.list) >= MembersMax && !n.configs.containsMember(old.ID, n.log.commit)
 	})
@@ -73,7 +73,7 @@ func (w *peerReports) raise(r PeerReport) {
 // Until a committed entry lists its disk, a member accepts reports from any history. An entry reported at that stage is
 // therefore also cleared when the member joins a cluster.
 func (n *Node) expireReportedCommit() {
-	w := &n.peerReports
+	w := &n.identity.peerReports
 	if n.log.commit >= w.highestCommit.Index || w.provisional && n.joined() {
 		w.highestCommit, w.provisional = EntryID{}, false
 	}
@@ -122,9 +122,23 @@ func (w *peerReports) deposed(term Term) bool { return term < w.highestCommit.Te
 // awaitsReports reports whether this member has just started and is still waiting for some voter to report
 // its last committed entry (see [PeerReport]). While it waits, the member neither votes nor campaigns.
 func (n *Node) awaitsReports() bool {
-	w := &n.peerReports
+	w := &n.identity.peerReports
 	return w.waitTicks > 0 && slices.ContainsFunc(n.config().Members, func(m Member) bool {
 		_, reported := w.find(m.ID)
 		return m.votes() && m.ID != n.cfg.ID && !reported
 	})
+}
+
+// reportsForbid returns the reason why the peers' reports keep this member from supporting a candidate whose log has the
+// given end, or ReasonNone. The candidate may be this member.
+func (n *Node) reportsForbid(end EntryID) Reason {
+	switch {
+	case n.identity.peerReports.excluded():
+		return ReasonNotVoter
+	case n.awaitsReports():
+		return ReasonStarted
+	case n.identity.peerReports.lacksCommitted(end):
+		return ReasonLogBehind
+	}
+	return ReasonNone
 }

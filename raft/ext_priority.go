@@ -31,7 +31,7 @@ func (n *Node) reportOf(id NodeID) PeerReport {
 	if id == n.cfg.ID {
 		return PeerReport{Priority: n.cfg.Priority, ElectionTicks: n.cfg.ElectionTicks}
 	}
-	if r, ok := n.peerReports.find(id); ok {
+	if r, ok := n.identity.peerReports.find(id); ok {
 		return *r
 	}
 	return PeerReport{}
@@ -79,7 +79,7 @@ func (n *Node) preferredTo(p *progress, fits func(*progress) bool) *progress {
 // mayLead reports whether a follower is a voter that responds, receives entries normally and has free disk space.
 func (n *Node) mayLead(p *progress) bool {
 	m, ok := n.config().Find(p.id)
-	return ok && m.Voter && p.replied() && p.active(n.cfg.ElectionTicks) && p.state == Replicate && !p.noRoom
+	return ok && m.Voter && p.replied() && p.active(n.cfg.ElectionTicks) && p.state == Replicate && !p.lowSpace
 }
 
 // health measures for how long a follower has been fit to lead. Under load, a distant follower never has the whole
@@ -138,7 +138,7 @@ type tenure struct {
 
 // tickPriority advances the timers of this file.
 func (n *Node) tickPriority() {
-	if len(n.peerReports.list) == 0 { // no priorities are known, and the timers would only enlarge an exhaustive search
+	if len(n.identity.peerReports.list) == 0 { // no priorities are known, and the timers would only enlarge an exhaustive search
 		return
 	}
 	n.tickTenure()
@@ -153,7 +153,7 @@ func (n *Node) tickPriority() {
 }
 
 func (n *Node) tickTenure() {
-	t := &n.tenure
+	t := &n.failover.tenure
 	switch holder := cmp.Or(n.Transferee(), n.leader); holder {
 	case 0:
 	case t.holder:
@@ -170,13 +170,13 @@ func (n *Node) tickTenure() {
 // awaitedHalves returns how many halves of its wait a follower has completed.
 func (n *Node) awaitedHalves(p *progress) int {
 	losses := 0
-	for _, id := range n.tenure.losses {
+	for _, id := range n.failover.tenure.losses {
 		if id == p.id {
 			losses++
 		}
 	}
 	wait := returnWait << min(max(losses-1, 0), returnDoublingsMax)
-	return min(p.health.ticks, n.tenure.ticks) / n.cfg.ElectionTicks / (wait / 2)
+	return min(p.health.ticks, n.failover.tenure.ticks) / n.cfg.ElectionTicks / (wait / 2)
 }
 
 // returnLeadership transfers leadership to a voter with a higher priority, once that voter has completed its wait.

@@ -45,23 +45,8 @@ func (n *Node) pipelineReadRound() {
 	n.reads.next, l.reads.waiting = ReadID{}, nil
 }
 
-// confirmReadRounds completes the rounds that a quorum has acknowledged, oldest first.
-func (n *Node) confirmReadRounds() {
-	r := &n.leaderState.reads
-	for r.current.number != 0 {
-		ticks := r.current.ticks
-		n.confirmReads()
-		if r.current.number != 0 {
-			return
-		}
-		r.slow = ticks >= overdueTicks
-		r.advance()
-	}
-}
-
-// advance replaces the current round with the oldest pipelined round, or with no round.
+// advance makes the oldest pipelined round, if any, the current round. The previous round must have ended.
 func (r *leaderReads) advance() {
-	r.current = readRound{}
 	if len(r.pipelined) > 0 {
 		r.current = r.pipelined[0]
 		r.pipelined = slices.Delete(r.pipelined, 0, 1)

@@ -107,28 +107,28 @@ func (n *Node) checkEpoch(m *Message) bool {
 	if _, ok := n.config().Find(m.From); !ok {
 		return true
 	}
-	k, ok := n.peerMarks.search(m.From)
+	k, ok := n.identity.peerMarks.search(m.From)
 	if !ok {
-		n.peerMarks.list = slices.Insert(n.peerMarks.list, k, HighWaterMark{ID: m.From})
+		n.identity.peerMarks.list = slices.Insert(n.identity.peerMarks.list, k, HighWaterMark{ID: m.From})
 	}
-	p := &n.peerMarks.list[k]
+	p := &n.identity.peerMarks.list[k]
 	switch {
 	case p.Incarnation != m.Incarnation:
 		*p = HighWaterMark{ID: m.From, Incarnation: m.Incarnation, Boot: m.Epoch.Boot, Nonce: m.Epoch.Nonce, Term: m.Epoch.Term}
-		n.peerMarks.noteUrgentChange()
+		n.identity.peerMarks.noteUrgentChange()
 	case p.Nonce == 0 || m.Epoch.Boot < p.Boot:
 		return false
 	case p.Contradicts(m.Epoch):
 		p.Nonce = 0
-		n.peerMarks.noteUrgentChange()
-		n.event(EventMemberForgot, ReasonForgotten, m.From, p.Match)
+		n.identity.peerMarks.noteUrgentChange()
+		n.event(EventMemberLostState, ReasonStateLost, m.From, p.Match)
 		return false
 	case m.Epoch.Boot > p.Boot:
 		p.Boot, p.Nonce = m.Epoch.Boot, m.Epoch.Nonce
-		n.peerMarks.raise(p, m.Epoch.Term, 0)
-		n.peerMarks.noteUrgentChange()
+		n.identity.peerMarks.raise(p, m.Epoch.Term, 0)
+		n.identity.peerMarks.noteUrgentChange()
 	}
-	n.peerMarks.observe(p, m)
+	n.identity.peerMarks.observe(p, m)
 	return true
 }
 
@@ -137,14 +137,16 @@ func (n *Node) checkEpoch(m *Message) bool {
 //
 // Unsynced messages prove nothing. Nor do pre-vote requests and grants, whose term is only proposed. A follower's
 // acknowledgement proves its match index. A leader sends no acknowledgements, so it reports its own
-// durable index in m.Match. The entries that a leader sends prove nothing, because it sends them
+// durable index (Message.LeaderDurableIndex). The entries that a leader sends prove nothing, because it sends them
 // before they are durable.
 func (s *peerMarks) observe(p *HighWaterMark, m *Message) {
 	switch {
 	case m.Unsynced:
 	case m.Type == RequestPreVote, m.Type == RequestPreVoteReply && !m.Reject:
-	case m.Type == AppendEntriesReply && !m.Reject, m.Type == AppendEntries, m.Type == Heartbeat:
+	case m.acknowledgesEntries():
 		s.raise(p, m.Term, m.Match)
+	case m.Type == AppendEntries, m.Type == Heartbeat:
+		s.raise(p, m.Term, m.LeaderDurableIndex())
 	default:
 		s.raise(p, m.Term, 0)
 	}
@@ -170,10 +172,10 @@ func (s *peerMarks) noteUrgentChange() {
 // reused with new disks. A record is kept until the removal is committed, because an uncommitted removal can
 // still be truncated.
 func (n *Node) pruneHighWaterMarks() {
-	before := len(n.peerMarks.list)
-	n.peerMarks.list = slices.DeleteFunc(n.peerMarks.list, func(p HighWaterMark) bool { return !n.configs.containsMember(p.ID, n.log.commit) })
-	if len(n.peerMarks.list) != before {
-		n.peerMarks.noteUrgentChange()
+	before := len(n.identity.peerMarks.list)
+	n.identity.peerMarks.list = slices.DeleteFunc(n.identity.peerMarks.list, func(p HighWaterMark) bool { return !n.configs.containsMember(p.ID, n.log.commit) })
+	if len(n.identity.peerMarks.list) != before {
+		n.identity.peerMarks.noteUrgentChange()
 	}
 }
 
@@ -184,20 +186,20 @@ func (n *Node) pruneHighWaterMarks() {
 //   - urgentChanges increases with those that should be persisted immediately, such as a peer's
 //     restart, a new term or a peer's loss of data.
 func (n *Node) HighWaterMarks() (list []HighWaterMark, urgentChanges, changes uint64) {
-	return slices.Clone(n.peerMarks.list), n.peerMarks.urgentChanges, n.peerMarks.changes
+	return slices.Clone(n.identity.peerMarks.list), n.identity.peerMarks.urgentChanges, n.identity.peerMarks.changes
 }
 
-// MarksMoved returns the two counters that increase when the list of [Node.HighWaterMarks] changes. It lets the
+// HighWaterMarkChanges returns the two counters that increase when the list of [Node.HighWaterMarks] changes. It lets the
 // driver check for changes without copying the list.
-func (n *Node) MarksMoved() (urgentChanges, changes uint64) {
-	return n.peerMarks.urgentChanges, n.peerMarks.changes
+func (n *Node) HighWaterMarkChanges() (urgentChanges, changes uint64) {
+	return n.identity.peerMarks.urgentChanges, n.identity.peerMarks.changes
 }
 
 // Announce sends this member's boot number and startup state (its [Epoch]) to the given peer, or to all
 // peers if the ID is 0. A peer that has recorded the Epoch can detect if this member later starts from an
 // older copy of its disk.
 func (n *Node) Announce(to NodeID) {
-	if n.life.Nonce == 0 || n.halted() {
+	if n.identity.epoch.Nonce == 0 || n.halted() {
 		return
 	}
 	for _, m := range n.config().Members {
@@ -220,8 +222,8 @@ type Fence struct {
 // responds with a Disown message, which tells that peer to halt. If the dropped message was merely delayed
 // from an earlier run of the peer's process, the current run has a different nonce and ignores the response.
 func (n *Node) disown(m *Message) {
-	n.drop(m, ReasonForgotten)
-	n.sendInTerm(Message{Type: Disown, To: m.From, Fence: &Fence{Nonce: m.Epoch.Nonce, Mark: *n.peerMarks.find(m.From)}})
+	n.drop(m, ReasonStateLost)
+	n.sendInTerm(Message{Type: Disown, To: m.From, Fence: &Fence{Nonce: m.Epoch.Nonce, Mark: *n.identity.peerMarks.find(m.From)}})
 }
 
 // onDisown halts this member, because a peer has evidence that this member's disk was rolled back.
@@ -230,17 +232,17 @@ func (n *Node) disown(m *Message) {
 // ignored.
 func (n *Node) onDisown(m *Message) {
 	mark := m.Fence.Mark
-	if m.Fence.Nonce != n.life.Nonce || n.life.Nonce == 0 || mark.ID != n.cfg.ID || mark.Incarnation != n.cfg.Incarnation {
+	if m.Fence.Nonce != n.identity.epoch.Nonce || n.identity.epoch.Nonce == 0 || mark.ID != n.cfg.ID || mark.Incarnation != n.cfg.Incarnation {
 		n.drop(m, ReasonStale)
 		return
 	}
-	n.fence = &FenceNotice{By: m.From, Mark: mark, Epoch: n.life}
-	n.out.Fenced = n.fence
+	n.identity.fence = &FenceNotice{By: m.From, Mark: mark, Epoch: n.identity.epoch}
+	n.out.Fenced = n.identity.fence
 	if n.role != Follower {
-		n.becomeFollower(n.term, 0, ReasonForgotten, m.From)
+		n.becomeFollower(n.term, 0, ReasonStateLost, m.From)
 	}
 	n.setLeader(0)
-	n.event(EventDisowned, ReasonForgotten, m.From, mark.Match)
+	n.event(EventDisowned, ReasonStateLost, m.From, mark.Match)
 }
 
 // FenceNotice tells the driver that a peer has found this member's disk to be rolled back, that is, to lack
@@ -255,4 +257,46 @@ type FenceNotice struct {
 }
 
 // Epoch returns the identity of the current run of this member's process.
-func (n *Node) Epoch() Epoch { return n.life }
+func (n *Node) Epoch() Epoch { return n.identity.epoch }
+
+// screenSender checks that the sender of m can be trusted, and reports whether the caller should continue to
+// process m. It rejects m if the sender belongs to another cluster history (ext_lineage.go), or if the sender's
+// disk was wiped (ext_incarnation.go) or replaced with an older copy. It also consumes Announce and
+// Disown messages, which exist only to detect such older copies.
+func (n *Node) screenSender(m *Message) bool {
+	if n.otherLineage(m) {
+		n.drop(m, ReasonOtherLineage)
+		return false
+	}
+	if m.Type == Disown {
+		// A Disown message says that this member's own disk was replaced with an older copy. The sender's
+		// disk is not checked, because the message only passes on evidence about this member.
+		n.onDisown(m)
+		return false
+	}
+	// Check that the sender has the disk (incarnation) recorded for its ID. A leader's message is accepted
+	// even if the disk differs: a quorum elected that leader, possibly under a configuration that this member
+	// has not received yet.
+	switch accepted := n.acceptsIncarnation(m.From, m.Incarnation); {
+	case !accepted && !m.Type.fromLeader() && !n.mayBeRebound(m):
+		n.onWrongIncarnation(m)
+		return false
+	case accepted && !n.checkEpoch(m):
+		n.disown(m)
+		return false
+	}
+	return m.Type != Announce // an Announce needs nothing beyond checkEpoch above
+}
+
+// firstReadSeq returns the sequence number after which a process numbers its reads. A rolled-back disk repeats boot
+// numbers, so the upper half comes from the nonce. Otherwise a delayed response to another process could confirm a read.
+func firstReadSeq(nonce uint64) uint64 { return nonce >> 33 << 32 }
+
+// announceLoss is called for a heartbeat whose commit index is beyond this log, which means that this disk has lost
+// acknowledged entries. If the log doesn't list the leader, as when the log is empty, the leader has received no
+// Announce, and would never notice.
+func (n *Node) announceLoss(leader NodeID) {
+	if _, listed := n.config().Find(leader); !listed {
+		n.sendInTerm(Message{Type: Announce, To: leader})
+	}
+}

@@ -58,8 +58,8 @@ func TestAdmit(t *testing.T) {
 		told := slices.ContainsFunc(out.Send, func(m Message) bool {
 			return m.Type == Disown && m.Fence.Nonce == c.life.Nonce && m.Fence.Mark.Boot == 4 && m.Fence.Mark.Match == 50
 		})
-		if granted != c.admit || told != !c.admit || n.peerMarks.rolledBack(2) != c.forgets {
-			t.Errorf("%s: granted %v, told %v, disowned %v; mark %s", name, granted, told, n.peerMarks.rolledBack(2), n.peerMarks.find(2))
+		if granted != c.admit || told != !c.admit || n.identity.peerMarks.rolledBack(2) != c.forgets {
+			t.Errorf("%s: granted %v, told %v, disowned %v; mark %s", name, granted, told, n.identity.peerMarks.rolledBack(2), n.identity.peerMarks.find(2))
 		}
 		// What was found out is kept, also over this member's own start.
 		list, _, _ := n.HighWaterMarks()
@@ -92,24 +92,24 @@ func TestMarksRise(t *testing.T) {
 		{Message{Type: HeartbeatReply, Term: 4}, 5, false}, // late
 		{Message{Type: AppendEntriesReply, Term: 6, Reject: true, Match: 70}, 6, true},
 	} {
-		before, _ := n.MarksMoved()
+		before, _ := n.HighWaterMarkChanges()
 		n.Receive(from2(c.m))
-		after, _ := n.MarksMoved()
-		if p := n.peerMarks.find(2); p.Term != c.term || p.Match != 0 || (after > before) != c.turn {
+		after, _ := n.HighWaterMarkChanges()
+		if p := n.identity.peerMarks.find(2); p.Term != c.term || p.Match != 0 || (after > before) != c.turn {
 			t.Errorf("after %v: %s, turned %v", c.m, p, after > before)
 		}
 	}
 	n.Receive(from2(Message{Type: AppendEntriesReply, Term: 6, Match: 30}))
 	n.Receive(from2(Message{Type: AppendEntriesReply, Term: 6, Match: 20}))
-	if p := n.peerMarks.find(2); p.Match != 30 {
+	if p := n.identity.peerMarks.find(2); p.Match != 30 {
 		t.Errorf("acknowledged 30, remembered %s", p)
 	}
 	// Another incarnation is another disk: it owes nothing.
 	m := from2(Message{Type: HeartbeatReply, Term: 1})
 	m.Incarnation, m.Epoch = 103, Epoch{Boot: 1, Nonce: 6}
-	n.firstSeen = nil // as after a start: nobody is bound
+	n.identity.firstSeen = nil // as after a start: nobody is bound
 	n.Receive(m)
-	if p := n.peerMarks.find(2); p.Incarnation != 103 || p.Term != 1 || p.Match != 0 {
+	if p := n.identity.peerMarks.find(2); p.Incarnation != 103 || p.Term != 1 || p.Match != 0 {
 		t.Errorf("another incarnation: %s", p)
 	}
 }

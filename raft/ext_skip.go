@@ -37,3 +37,15 @@ func (n *Node) SkipTo(meta SnapshotMeta) bool {
 // ResetDue reports whether the next write has a Persist.Reset. That write makes the writes in flight unnecessary. If a
 // full disk blocks those writes, the driver may abandon them with their Persist.After messages, and perform the next write.
 func (n *Node) ResetDue() bool { return n.writer.reset != nil }
+
+// OfferSnapshot makes the leader send a snapshot to the given follower, although the log may have that follower's next
+// entry. It does nothing on another member, or during a transfer to that follower. If the follower acknowledges entries in
+// the meantime, replication resumes without waiting for the transfer.
+func (n *Node) OfferSnapshot(to NodeID) {
+	if n.role != Leader {
+		return
+	}
+	if p := n.leaderState.find(to); p != nil && p.state != SnapshotTransfer {
+		n.beginSnapshotTransfer(p, ReasonNone)
+	}
+}

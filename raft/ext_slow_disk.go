@@ -43,7 +43,7 @@ const voterWaitMax = 40
 
 // voteDurable reports whether the term and the vote are on this member's disk.
 func (n *Node) voteDurable() bool {
-	_, due := n.Promise()
+	_, due := n.PendingVote()
 	return !due
 }
 
@@ -51,20 +51,39 @@ func (n *Node) voteDurable() bool {
 // own term and vote are not durable yet, or this member is a candidate whose write was slow and is giving the
 // voters time for their writes.
 func (n *Node) awaitsDisks() bool {
-	return !n.voteDurable() || n.slow.waitTicks > 0 && n.slow.waitTerm == n.term
+	return !n.voteDurable() || n.diskHealth.slow.waitTicks > 0 && n.diskHealth.slow.waitTerm == n.term
 }
 
-// tickElection advances the election timer. On a member without a leader, the timer is paused while
-// the election waits for a disk.
-func (n *Node) tickElection() {
+// tickSlowVotes counts a tick in which a member without a leader waits for a disk. It reports whether the member waits,
+// which pauses the election timer.
+func (n *Node) tickSlowVotes() (waits bool) {
 	switch {
 	case n.leader != 0 || !n.awaitsDisks():
-		countTick(&n.electionElapsed)
+		return false
 	case n.voteDurable():
-		n.slow.waitTicks--
+		n.diskHealth.slow.waitTicks--
 	default:
-		countTick(&n.slow.writeTicks)
+		countTick(&n.diskHealth.slow.writeTicks)
 	}
+	return true
+}
+
+// screenElection reports whether the caller should continue to process m. It applies rules 1, 3 and 4 to the messages
+// of elections.
+func (n *Node) screenElection(m *Message) bool {
+	switch {
+	case m.Type == RequestPreVote && m.Term > n.term && n.awaitsDisks():
+		n.drop(m, ReasonAwaitsDisk)
+		return false
+	case m.Type == RequestVote && m.Term > n.term && n.ignoresElections(m) == ReasonNone:
+		n.warnOfSlowVote(m)
+	case m.Type == RequestVoteReply && m.Term < n.term:
+		n.diskHealth.slow.seen = true // a late vote, or a voter's warning, suggests slow disks
+	case m.Type == RequestVoteReply && m.Term == n.term && n.role == PreCandidate:
+		n.onVoteAfterTimeout(m)
+		return false
+	}
+	return true
 }
 
 // noteVoteDurable checks, after each completed write, how long the term and vote took to become durable. If
@@ -72,17 +91,17 @@ func (n *Node) tickElection() {
 // is elected. A candidate also gives the voters twice that time to persist their votes before it campaigns
 // again.
 func (n *Node) noteVoteDurable() {
-	ticks := n.slow.writeTicks
+	ticks := n.diskHealth.slow.writeTicks
 	if ticks == 0 || !n.voteDurable() {
 		return
 	}
-	n.slow.writeTicks = 0
+	n.diskHealth.slow.writeTicks = 0
 	if 2*ticks < n.cfg.ElectionTicks {
 		return
 	}
-	n.slow.seen = true
+	n.diskHealth.slow.seen = true
 	if n.role == Candidate {
-		n.slow.waitTicks, n.slow.waitTerm = min(2*ticks, voterWaitMax*n.cfg.ElectionTicks), n.term
+		n.diskHealth.slow.waitTicks, n.diskHealth.slow.waitTerm = min(2*ticks, voterWaitMax*n.cfg.ElectionTicks), n.term
 	}
 }
 
@@ -94,7 +113,7 @@ func (n *Node) noteElectionLost() {
 		return m.votes() && !slices.Contains(n.ballot.granted, m.ID) && !slices.Contains(n.ballot.refused, m.ID)
 	}
 	if n.role == Candidate && !slices.ContainsFunc(n.config().Members, silent) {
-		n.slow.waitTicks = 0
+		n.diskHealth.slow.waitTicks = 0
 	}
 }
 
@@ -102,9 +121,9 @@ func (n *Node) noteElectionLost() {
 // persist, it warns the candidate to use PreVote anyway.
 //
 // The warning is a vote refusal that carries this member's last durable term, so it need not wait for the disk.
-// That term is stale to the candidate, which therefore does not count the refusal (see onOldTerm).
+// That term is stale to the candidate, which therefore does not count the refusal (see screenElection).
 func (n *Node) warnOfSlowVote(m *Message) {
-	if n.cfg.DisablePreVote && (n.slow.seen || !n.voteDurable()) {
+	if n.cfg.DisablePreVote && (n.diskHealth.slow.seen || !n.voteDurable()) {
 		warning := n.fillHeader(Message{Type: RequestVoteReply, To: m.From, Reject: true})
 		warning.Term = n.writer.durable.Term
 		n.out.Send = append(n.out.Send, warning)

@@ -27,8 +27,8 @@ const entryOverheadBytes = 192
 // that has reported ([Node.Report]), and so keeps receiving committed entries and read indexes. The driver's transport
 // must then preserve Message.Unsynced.
 func (n *Node) SetStalled(stalled bool) {
-	if stalled != n.stall.active {
-		n.stall = stall{active: stalled}
+	if stalled != n.diskHealth.stall.active {
+		n.diskHealth.stall = stall{active: stalled}
 	}
 }
 
@@ -37,7 +37,7 @@ func (n *Node) SetStalled(stalled bool) {
 // without its disk: it has reached its memory bound, needs older entries or a snapshot, or must first persist a term.
 func (n *Node) NeedsDisk() bool {
 	a := &n.applier
-	return n.stall.active && (a.pendingLoad != LoadRequest{} || a.restore != nil || n.role != Leader && (n.stall.behind || n.backlogFull()))
+	return n.diskHealth.stall.active && (a.pendingLoad != LoadRequest{} || a.restore != nil || n.role != Leader && (n.diskHealth.stall.behind || n.backlogFull()))
 }
 
 // backlogFull reports whether the entries that wait for the disk have reached a follower's memory bound (memory.go).
@@ -53,18 +53,18 @@ func (n *Node) screenStall(m *Message) bool {
 	case m.Unsynced:
 		n.onUnsynced(m)
 		return false
-	case !n.stall.active || m.Type != Heartbeat:
+	case !n.diskHealth.stall.active || m.Type != Heartbeat:
 	case m.Term >= n.term:
 		end := n.log.end()
-		n.stall.behind = end.Term < m.Term || end.Index < m.Match || !n.voteDurable() && !n.hasReported(m.From)
+		n.diskHealth.stall.behind = end.Term < m.Term || end.Index < m.LeaderDurableIndex() || !n.voteDurable() && !n.hasReported(m.From)
 	case n.leader == 0:
-		n.stall.behind = true // this member has entered a later term, which it can't announce
+		n.diskHealth.stall.behind = true // this member has entered a later term, which it can't announce
 	}
 	return true
 }
 
 func (n *Node) hasReported(id NodeID) bool {
-	_, ok := n.peerReports.find(id)
+	_, ok := n.identity.peerReports.find(id)
 	return ok
 }
 
@@ -72,7 +72,7 @@ func (n *Node) hasReported(id NodeID) bool {
 // leader an unsynced copy of a response or ReadIndex request. It reports whether that copy makes the original
 // unnecessary. Acknowledgements and heartbeat responses are still needed, because only the originals count.
 func (n *Node) sendUnsynced(m Message) (replaced bool) {
-	if !n.stall.active || !m.Type.mayBeUnsynced() || m.To != n.leader || !n.hasReported(m.To) || n.backlogFull() {
+	if !n.diskHealth.stall.active || !m.Type.mayBeUnsynced() || m.To != n.leader || !n.hasReported(m.To) || n.backlogFull() {
 		return false
 	}
 	m.Unsynced = true
@@ -104,7 +104,8 @@ func (n *Node) onUnsynced(m *Message) {
 		n.onRejected(p, m)
 	case p.state != SnapshotTransfer:
 		p.receive(m.Match)
-		p.lazyCommit, n.leaderState.dirty = m.Commit > 0, true
+		p.lazyCommit = m.LazyCommit()
+		n.leaderState.dirty = true
 	}
 }
 
@@ -117,4 +118,14 @@ func (n *Node) queueUnsyncedRead(m *Message) {
 		return
 	}
 	r.waiting = append(r.waiting, remoteRead{m.From, m.Read})
+}
+
+// receive records that the follower has the leader's log up to the given index, although not durably, and resumes
+// pipelining.
+func (p *progress) receive(last Index) {
+	p.received = max(p.received, last)
+	p.release(last)
+	if p.state == Probe {
+		p.startPipeline()
+	}
 }

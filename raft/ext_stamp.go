@@ -46,7 +46,7 @@ func (n *Node) termStamp() []byte {
 	if active := n.configs.active(); active.Config.Lineage.ID == 0 || active.At.Term == n.term {
 		return nil
 	}
-	return binary.LittleEndian.AppendUint64(nil, n.ids.Uint64()|1)
+	return binary.LittleEndian.AppendUint64(nil, n.identity.ids.Uint64()|1)
 }
 
 // With returns s extended by the [Stamp] that the newly appended entry e carries, or s itself if e carries

@@ -40,7 +40,7 @@ func (n *Node) PeerClosed(id NodeID) {
 // request, and schedules this member's campaign.
 func (n *Node) beginSuccession() {
 	id := n.leader
-	early := n.succession.deferred
+	early := n.failover.succession.deferred
 	n.setLeader(0)
 	turn := n.rank(n.cfg.ID, id)
 	switch early.Type {
@@ -51,15 +51,16 @@ func (n *Node) beginSuccession() {
 			return
 		}
 	case RequestPreVote:
-		if n.answerPreVote(&early) == ReasonNone {
-			turn++ // let the candidate that just got this pre-vote go first
+		if n.judgePreVote(&early) == ReasonNone {
+			turn++ // let the candidate that gets this pre-vote go first
 		}
+		n.onRequestPreVote(&early)
 	}
 	if n.cfg.DisablePreVote { // without PreVote, an immediate campaign could depose a live leader
 		n.campaignWithin(turn * n.cfg.PeerClosedTicks)
 		return
 	}
-	n.succession.closedLeader = id
+	n.failover.succession.closedLeader = id
 	n.awaitTurn(turn)
 }
 
@@ -67,8 +68,8 @@ func (n *Node) beginSuccession() {
 // [Node.PeerClosed] report about that peer, so that if the peer is still the leader, its next message is
 // accepted normally.
 func (n *Node) PeerConnected(id NodeID) {
-	if id == n.succession.closedLeader {
-		n.succession = succession{}
+	if id == n.failover.succession.closedLeader {
+		n.failover.succession = succession{}
 	}
 }
 
@@ -99,7 +100,7 @@ func (n *Node) rank(id, closed NodeID) int {
 func (n *Node) awaitTurn(others int) {
 	why := ReasonPeerClosed
 	turnTicks := n.cfg.PeerClosedTicks
-	if n.suspicion.suspect == n.succession.closedLeader {
+	if n.failover.suspicion.suspect == n.failover.succession.closedLeader {
 		why = ReasonElectionTimeout
 		turnTicks = max(turnTicks, n.cfg.HeartbeatTicks)
 	}
@@ -122,11 +123,11 @@ func (n *Node) campaignWithin(ticks int) {
 // because requests are lost. Later campaigns use the normal timeout. retryCampaignSoon is called when a
 // pre-vote starts and when a campaign is lost.
 func (n *Node) retryCampaignSoon() {
-	s := &n.succession
+	s := &n.failover.succession
 	switch {
 	case s.closedLeader == 0:
 	case n.role == PreCandidate && s.campaigned:
-		if s.closedLeader == n.suspicion.suspect {
+		if s.closedLeader == n.failover.suspicion.suspect {
 			n.electionTimeout -= n.patience() // other voters may wait for the election timeout, which began with the silence
 		}
 		s.closedLeader = 0
@@ -140,7 +141,7 @@ func (n *Node) retryCampaignSoon() {
 // leader. PeerClosed reconsiders the request if that leader turns out to have exited.
 func (n *Node) deferRequest(m *Message, why Reason) {
 	if why == ReasonLeaseHeld && n.role == Follower && m.Term == n.term+1 {
-		n.succession.deferred = Message{Type: m.Type, From: m.From, Term: m.Term, LogEnd: m.LogEnd}
+		n.failover.succession.deferred = Message{Type: m.Type, From: m.From, Term: m.Term, LogEnd: m.LogEnd}
 	}
 }
 
@@ -148,9 +149,22 @@ func (n *Node) deferRequest(m *Message, why Reason) {
 // candidate's log is behind. If the leader has exited and no quorum is possible without this
 // member, the candidate cannot win, so this member moves its own campaign forward.
 func (n *Node) campaignInsteadOf(m *Message) {
-	closed := n.succession.closedLeader
+	closed := n.failover.succession.closedLeader
 	if closed == 0 || n.role != Follower || n.config().quorum(func(id NodeID) bool { return id != closed && id != n.cfg.ID }) {
 		return
 	}
 	n.awaitTurn(n.rank(n.cfg.ID, closed) - n.rank(m.From, closed) - 1)
+}
+
+// ShortenFirstWait speeds up the first election after startup. It advances the election timer so that at most
+// `left` ticks remain, plus the timeout's random part. The driver calls it once the peers are reachable, and
+// should allow a few heartbeat intervals, long enough to hear from an existing leader.
+//
+// ShortenFirstWait has no effect unless this member is a follower that knows no leader. The other members
+// rely on a voter not campaigning for a full election timeout after it has heard from its leader.
+func (n *Node) ShortenFirstWait(left int) {
+	if n.role != Follower || n.leader != 0 || n.identity.fence != nil {
+		return
+	}
+	n.electionElapsed = max(n.electionElapsed, n.cfg.ElectionTicks-left)
 }

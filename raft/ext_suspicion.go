@@ -40,20 +40,20 @@ func (n *Node) patience() int {
 	if !n.suspectsEarly() {
 		return n.cfg.ElectionTicks
 	}
-	return min(max(n.cfg.SuspectTicks, silenceFactor*n.suspicion.longestTicks), n.cfg.ElectionTicks)
+	return min(max(n.cfg.SuspectTicks, silenceFactor*n.failover.suspicion.longestTicks), n.cfg.ElectionTicks)
 }
 
 // noteSilence records a silence of the leader that has ended.
 func (n *Node) noteSilence(ticks int) {
-	if n.suspectsEarly() && ticks >= n.suspicion.longestTicks {
-		n.suspicion.longestTicks = min(ticks, n.cfg.ElectionTicks)
-		n.suspicion.ageTicks = 0
+	if n.suspectsEarly() && ticks >= n.failover.suspicion.longestTicks {
+		n.failover.suspicion.longestTicks = min(ticks, n.cfg.ElectionTicks)
+		n.failover.suspicion.ageTicks = 0
 	}
 }
 
 // tickSuspicion ages the remembered silence, and suspects a leader that has exhausted this member's patience.
 func (n *Node) tickSuspicion() {
-	s := &n.suspicion
+	s := &n.failover.suspicion
 	if s.longestTicks > 0 {
 		s.ageTicks++
 	}
@@ -70,18 +70,18 @@ func (n *Node) tickSuspicion() {
 // suspectLeader gives up on a silent leader. A less preferred voter may have had less patience, and have asked first.
 // Its request is discarded if this member's log is as good, so that the order of succession holds.
 func (n *Node) suspectLeader() {
-	n.suspicion.suspect = n.leader
+	n.failover.suspicion.suspect = n.leader
 	n.event(EventLeaderSuspected, ReasonNone, n.leader, 0)
-	early := &n.succession.deferred
+	early := &n.failover.succession.deferred
 	if early.Type == RequestPreVote && early.LogEnd == n.log.end() && n.compareSuccessors(n.cfg.ID, early.From) < 0 {
 		early.Type = MessageNone
 	}
 	n.beginSuccession()
 }
 
-// releaseDeposedLeader forgets this member's leader if the pre-vote request m shows that the leader has stepped down.
+// releaseDeposedLeader forgets this member's leader if m is a pre-vote request which shows that the leader has stepped down.
 func (n *Node) releaseDeposedLeader(m *Message) {
-	if n.suspectsEarly() && m.From == n.leader {
+	if m.Type == RequestPreVote && m.Term > n.term && m.From == n.leader && n.suspectsEarly() {
 		n.setLeader(0)
 	}
 }
@@ -96,12 +96,12 @@ func (n *Node) canReplaceLeader() bool {
 // clearSuspicion ends the suspicion of the sender of m, whose next message as the leader is then accepted. The caller
 // must not yet have passed m to checkEpoch, which would record a restarted process.
 func (n *Node) clearSuspicion(m *Message) {
-	if m.From != n.suspicion.suspect {
+	if m.From != n.failover.suspicion.suspect {
 		return
 	}
-	n.suspicion.suspect = 0
+	n.failover.suspicion.suspect = 0
 	n.PeerConnected(m.From)
-	if mark := n.peerMarks.find(m.From); mark == nil || mark.Nonce == m.Epoch.Nonce {
+	if mark := n.identity.peerMarks.find(m.From); mark == nil || mark.Nonce == m.Epoch.Nonce {
 		n.noteSilence(n.cfg.ElectionTicks)
 	}
 }

@@ -22,7 +22,7 @@ func (n *Node) broadcastHeartbeat() {
 func (n *Node) sendHeartbeat(p *progress) {
 	commit := min(p.match, n.log.commit)
 	p.sentRound = n.leaderState.round
-	n.send(Message{Type: Heartbeat, To: p.id, Commit: commit, Round: p.sentRound, Match: n.writer.persisted, Reject: n.hasRoomWithout(p)})
+	n.send(Message{Type: Heartbeat, To: p.id, Commit: commit, Round: p.sentRound})
 	if p.departing && p.departRound == 0 && commit >= p.departAt {
 		p.departRound = p.sentRound
 	}
@@ -86,7 +86,7 @@ func (n *Node) onHeartbeatReply(m *Message) {
 		return
 	}
 	p.heardFrom()
-	p.noRoom = m.Reject
+	p.extResponded(m)
 	if m.Round > p.ackedRound {
 		p.ackedRound, p.ackOrder = m.Round, l.countAcks(m.Round)
 	}

@@ -11,7 +11,7 @@ type Checkpoint struct {
 	Vote      NodeID
 	Leader    NodeID
 	Commit    Index
-	Handed    Index
+	Delivered Index
 	Applied   Index
 	Prev, End EntryID
 	Config    EntryID
@@ -23,7 +23,7 @@ type Checkpoint struct {
 func (n *Node) Checkpoint() Checkpoint {
 	return Checkpoint{
 		ID: n.cfg.ID, Role: n.role, Term: n.term, Vote: n.vote, Leader: n.leader,
-		Commit: n.log.commit, Handed: n.applier.delivered, Applied: n.applier.applied,
+		Commit: n.log.commit, Delivered: n.applier.delivered, Applied: n.applier.applied,
 		Prev: n.log.terms.prev, End: n.log.end(), Config: n.configs.active().At,
 		Durable: n.writer.durable, Issued: n.writer.issued,
 	}
@@ -55,7 +55,7 @@ func CheckStep(before, after Checkpoint) error {
 	failed.unless(!sameTerm || before.Vote == 0 || after.Vote == before.Vote, "one vote per term")
 	failed.unless(!sameTerm || before.Leader == 0 || after.Leader == 0 || after.Leader == before.Leader, "one leader per term")
 	failed.unless(after.Commit >= before.Commit, "the commit index never decreases")
-	failed.unless(after.Handed >= before.Handed && after.Applied >= before.Applied, "the applied index never decreases")
+	failed.unless(after.Delivered >= before.Delivered && after.Applied >= before.Applied, "the applied index never decreases")
 	failed.unless(after.Prev.Index >= before.Prev.Index, "the first index never decreases")
 	failed.unless(!led || after.End.Index >= before.End.Index, "a leader only appends (Leader Append-Only)")
 	failed.unless(after.End.Index >= before.Commit, "committed entries are never removed")
@@ -75,7 +75,7 @@ func CheckState(n *Node) error {
 	w, t := &n.writer, &n.log.tail
 	var failed failure
 	failed.unless(c.Prev.Index <= c.Commit && c.Commit <= c.End.Index, "log start ≤ commit ≤ last")
-	failed.unless(c.Applied <= c.Handed && c.Handed <= c.Commit, "applied ≤ handed ≤ commit")
+	failed.unless(c.Applied <= c.Delivered && c.Delivered <= c.Commit, "applied ≤ handed ≤ commit")
 	failed.unless(c.End.Term <= c.Term, "no entry of a later term")
 	failed.unless(w.persisted < w.next && w.next <= n.log.last()+1, "persisted < next to write ≤ last+1")
 	failed.unless(t.next == n.log.last()+1, "the tail ends with the log")

@@ -77,7 +77,7 @@ func TestCheckStateFindsBrokenInvariants(t *testing.T) {
 // TestCheckStepFindsStepsBack: so is each way to go back.
 func TestCheckStepFindsStepsBack(t *testing.T) {
 	at := Checkpoint{
-		ID: 1, Role: Leader, Term: 5, Vote: 1, Leader: 1, Commit: 5, Handed: 4, Applied: 3,
+		ID: 1, Role: Leader, Term: 5, Vote: 1, Leader: 1, Commit: 5, Delivered: 4, Applied: 3,
 		Prev: EntryID{1, 2}, End: EntryID{5, 9}, Durable: HardState{Term: 5}, Issued: 7,
 	}
 	if err := CheckStep(at, at); err != nil {
@@ -97,7 +97,7 @@ func TestCheckStepFindsStepsBack(t *testing.T) {
 		"write numbers never decrease":            func(c *Checkpoint) { c.Issued = 6 },
 		"a new leader appends an entry":           func(c *Checkpoint) { c.Term, c.Vote, c.Leader = 6, 1, 1 },
 		"one vote per term: [{ID:1 ":              func(c *Checkpoint) { c.Vote = 0 },
-		"the applied index never decreases: [{ID": func(c *Checkpoint) { c.Handed = 3 },
+		"the applied index never decreases: [{ID": func(c *Checkpoint) { c.Delivered = 3 },
 	} {
 		after := at
 		f(&after)

@@ -65,8 +65,7 @@ func (n *Node) configPending() bool {
 }
 
 // checkPromotions refuses to promote a learner that has less than 90% of the leader's durable log.
-// As a voter, that member could delay commits until it has caught up. A learner that lacks the record of its new disk
-// is refused too, because it would count toward the quorum, but refuse every vote (Node.ownIncarnationValid).
+// As a voter, that member could delay commits until it has caught up.
 func (n *Node) checkPromotions(now, next *Configuration) error {
 	for _, m := range next.Members {
 		was, ok := now.Find(m.ID)
@@ -74,7 +73,7 @@ func (n *Node) checkPromotions(now, next *Configuration) error {
 			continue
 		}
 		p := n.leaderState.find(m.ID)
-		if p == nil || p.match < n.writer.persisted-n.writer.persisted/10 || n.configs.mayListFormerDisk(was, p.match) {
+		if p == nil || p.match < n.writer.persisted-n.writer.persisted/10 || n.extVetoesPromotion(was, p) {
 			return ErrLearnerNotCaughtUp
 		}
 	}
@@ -84,7 +83,7 @@ func (n *Node) checkPromotions(now, next *Configuration) error {
 // appendConfig appends a configuration entry on the leader. The configuration takes effect
 // immediately.
 func (n *Node) appendConfig(c Configuration) EntryID {
-	n.addLineage(&c)
+	n.extAppendingConfig(&c)
 	id := n.appendOwn(EntryConfig, AppendConfiguration(nil, c))
 	n.pushConfig(ConfigAt{At: id, Config: c})
 	return id
@@ -98,9 +97,7 @@ func (n *Node) pushConfig(c ConfigAt) {
 }
 
 func (n *Node) configChanged() {
-	n.updateLineage()
-	n.pruneFirstSeen()
-	n.pruneHighWaterMarks()
+	n.extConfigChanged()
 	if n.role == Leader {
 		n.syncProgress()
 	}
@@ -115,14 +112,13 @@ func (n *Node) rollBackConfigs(from Index) {
 }
 
 // configsCommitted is called after the commit index has advanced, with the previous commit index. It emits
-// an event for each newly committed configuration entry, and updates the state that depends on the
-// committed configuration. On the leader, it also takes the next step of a membership change.
+// an event for each newly committed configuration entry.
+// On the leader, it also takes the next step of a membership change.
 func (n *Node) configsCommitted(before Index) {
 	for _, c := range n.configs.from(before + 1) {
 		if c.At.Index <= n.log.commit {
 			n.event(EventConfigCommitted, ReasonNone, 0, c.At.Index)
-			n.pruneHighWaterMarks()
-			n.updateLineage()
+			n.extConfigCommitted()
 		}
 	}
 	if n.role == Leader {
@@ -154,7 +150,7 @@ func (n *Node) continueConfig() {
 // for an election timeout.
 func (n *Node) stepDownRemoved() {
 	hasWholeLog := func(p *progress) bool { return p.match == n.log.last() }
-	if p := n.preferredTo(n.quickestSuccessor(), hasWholeLog); p != nil && hasWholeLog(p) {
+	if p := n.extSuccessor(n.quickestSuccessor(), hasWholeLog); p != nil && hasWholeLog(p) {
 		n.sendTimeoutNow(p)
 	}
 	n.broadcastHeartbeat() // carries the commit index to the others

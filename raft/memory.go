@@ -35,7 +35,7 @@ func (n *Node) applyLoadBytes(credit int) int { return max(credit, n.cfg.Uncommi
 // Propose returns ErrOverloaded only when none remain, so one large batch can exceed the limit. To
 // stay within the limit, the driver should hold back the commands that do not fit.
 func (n *Node) ProposalRoom() int {
-	if n.role != Leader || n.awaitsLineage() {
+	if n.role != Leader || n.extRefusesCommands() {
 		return 0
 	}
 	return max(n.cfg.UncommittedBytesMax-max(n.leaderState.uncommittedBytes, n.writer.waitingBytes), 0)

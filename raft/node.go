@@ -1,11 +1,5 @@
 package raft
 
-import (
-	"errors"
-	"fmt"
-	"math/rand/v2"
-)
-
 // Node is the Raft state machine of one member. The driver passes inputs to its methods, and
 // collects the resulting work with [Node.Output]. The methods never block, and are not safe for
 // concurrent use.
@@ -13,7 +7,7 @@ import (
 // Invariants (see [CheckState] and [CheckStep]):
 //  1. The term never decreases, and the member votes for at most one candidate per term.
 //  2. A message that depends on the term, the vote or acknowledged entries is sent only after that
-//     state is durable, unless the message is marked as Unsynced.
+//     state is durable.
 //  3. applier.delivered ≤ commit index ≤ last index. The first two never decrease, and the last
 //     index decreases only when the log is truncated or replaced by a snapshot.
 //  4. leaderState is non-nil exactly if the role is Leader. ballot is empty unless the role is
@@ -34,31 +28,11 @@ type Node struct {
 
 	leaderState *leaderState // Leader only
 	ballot      ballot       // PreCandidate and Candidate only
-	succession  succession
-	suspicion   suspicion
-	tenure      tenure
-	firstSeen   []seenIncarnation // peers' disk IDs that the configuration does not record yet
-	life        Epoch
-	peerMarks   peerMarks
-	peerReports peerReports
-	lineage     uint64 // ID of the cluster's history (see Lineage), once committed; or 0
-	conflict    NodeID // see Status.Conflict
-	announced   bool
-	fence       *FenceNotice // set once a peer has found this member's disk rolled back
-	noRoom      bool         // this member's disk is nearly full
-	lazyCommit  bool         // see SetLazyCommit
 
 	electionElapsed int // ticks since the timer was reset
 	electionTimeout int // a non-leader campaigns when electionElapsed reaches this value
-	slow            slowVotes
-	stall           stall
-	catchUp         catchUp
-	othersHaveRoom  bool // the flag in the last Heartbeat (see Node.OthersHaveRoom)
 
-	// ids generates the random IDs of leaders ([Stamp]) and of the cluster's history ([Lineage]). If
-	// Config.Nonce is set, ids is a separate source from Config.Rand, so that generating these IDs does not
-	// change the election timeouts that a given seed produces.
-	ids rand.Source
+	extNode
 
 	// omitted disables individual Raft rules, so that the simulator can demonstrate what goes wrong without
 	// them. Only sim/internal/omit sets the field, by reflection. In a server it is always zero.
@@ -81,17 +55,10 @@ func New(cfg Config, disk DiskState) (*Node, error) {
 	if err := disk.check(); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, term: disk.HardState.Term, vote: disk.HardState.Vote, ids: cfg.Rand}
-	if cfg.Nonce != 0 {
-		n.ids = rand.NewPCG(cfg.Nonce, uint64(cfg.Incarnation))
-		n.reads.seq = firstReadSeq(cfg.Nonce)
-		n.life = Epoch{Boot: cfg.Boot, Nonce: cfg.Nonce, Term: disk.HardState.Term, Last: disk.Last}
-	}
-	n.peerMarks.load(disk.Peers, cfg.ID)
+	n := &Node{cfg: cfg, term: disk.HardState.Term, vote: disk.HardState.Vote}
 	n.log.load(disk)
 	n.configs.load(disk)
-	n.updateLineage()
-	n.peerReports.waitTicks = cfg.ReportTicks
+	n.extStarted(disk)
 	n.writer.start(disk.HardState, disk.Last)
 	n.applier = applier{delivered: disk.Snapshot.Last.Index, applied: disk.Snapshot.Last.Index}
 	n.evictApplied()
@@ -100,48 +67,22 @@ func New(cfg Config, disk DiskState) (*Node, error) {
 	return n, nil
 }
 
-func (c *Config) check() error {
-	switch {
-	case c.ID == 0 || c.Incarnation == 0:
-		return errors.New("raft: Config.ID and Incarnation must not be 0")
-	case c.Rand == nil:
-		return errors.New("raft: Config.Rand is required")
-	case c.HeartbeatTicks < 1 || c.ElectionTicks <= c.HeartbeatTicks:
-		return fmt.Errorf("raft: need 0 < HeartbeatTicks (%d) < ElectionTicks (%d)", c.HeartbeatTicks, c.ElectionTicks)
-	case c.ElectionSpreadTicks < 0:
-		return errors.New("raft: Config.ElectionSpreadTicks is negative")
-	case c.PeerClosedTicks < 0 || c.SuspectTicks < 0:
-		return errors.New("raft: Config.PeerClosedTicks or SuspectTicks is negative")
-	case c.EntryBytesMax < 0 || c.ConfigurationBytesMax < 0:
-		return errors.New("raft: Config.EntryBytesMax or ConfigurationBytesMax is negative; use 0 for no limit")
-	case min(c.MessageEntriesMax, c.MessageBytesMax, c.InflightMessagesMax, c.InflightBytesMax,
-		c.UncommittedBytesMax, c.TailBytesMax, c.TailEntriesMax) <= 0:
-		return errors.New("raft: all limits in Config must be positive")
-	}
-	return nil
-}
-
 // Tick advances logical time by one tick. It drives the election, heartbeat and read timeouts.
 func (n *Node) Tick() {
-	if n.halted() {
+	if n.extHalted() {
 		return
 	}
-	if !n.announced {
-		n.announced = true
-		n.Announce(0)
+	if !n.extPausesElectionTimer() {
+		countTick(&n.electionElapsed)
 	}
-	n.tickElection()
-	n.peerReports.waitTicks = max(n.peerReports.waitTicks-1, 0)
-	n.catchUp.ticksLeft = max(n.catchUp.ticksLeft-1, 0)
 	n.tickReads()
 	n.tickCommit()
-	n.tickPriority()
-	n.tickSuspicion()
+	n.extTicked()
 	if n.role == Leader {
 		n.tickLeader()
 		return
 	}
-	if n.electionElapsed >= n.electionTimeout && !n.awaitsReports() {
+	if n.electionElapsed >= n.electionTimeout && !n.extDelaysCampaign() {
 		n.electionTimedOut(ReasonElectionTimeout)
 	}
 }
@@ -149,7 +90,7 @@ func (n *Node) Tick() {
 // resetElectionTimer restarts the election timer with a new random timeout (Raft §5.2, thesis
 // §3.4).
 func (n *Node) resetElectionTimer() {
-	n.succession.deferred.Type = MessageNone
+	n.extTimerReset()
 	n.electionElapsed = 0
 	if spread := n.cfg.ElectionSpreadTicks; spread > 0 {
 		n.electionTimeout = n.cfg.ElectionTicks + n.cfg.Rand.IntN(spread)
@@ -167,11 +108,12 @@ func (n *Node) resetElectionTimer() {
 // that can win. A deposed leader has no running timer, so it starts one.
 func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID) {
 	was := n.role
+	n.extBecomingFollower(why)
 	n.leaveRole()
 	if term > n.term {
 		n.term, n.vote = term, 0
-		n.succession = succession{}
 		n.writer.dropUnsent()
+		n.extTermChanged()
 		n.event(EventTermAdvanced, why, from, 0)
 	}
 	n.role = Follower
@@ -183,9 +125,7 @@ func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID)
 	if leader == 0 && was != Leader {
 		n.electionElapsed, n.electionTimeout = elapsed, timeout
 	}
-	if was == Leader && leader == 0 && why == ReasonHigherTerm && n.suspectsEarly() {
-		n.campaignWithin(n.cfg.HeartbeatTicks) // the election in that term may have failed (ext_suspicion.go)
-	}
+	n.extBecameFollower(was, why)
 	if was != Follower || leader != 0 {
 		n.event(EventBecameFollower, why, leader, 0)
 	}
@@ -214,14 +154,9 @@ func (n *Node) setLeader(leader NodeID) {
 	if n.leader != 0 {
 		n.event(EventLeaderLost, ReasonNone, n.leader, 0)
 	}
-	n.leader, n.slow = leader, slowVotes{}
-	n.catchUp = catchUp{}
-	n.peerReports.leaderChanged()
-	n.succession = succession{}
+	n.leader = leader
 	n.failForwardedReads(ErrLeaderChanged)
-	if leader != 0 && n.suspectsEarly() {
-		n.Announce(0) // followers don't otherwise hear each other, so they couldn't tell that a deposed leader still runs
-	}
+	n.extLeaderChanged()
 }
 
 // Output returns the work that the driver must do now. c says how much work the driver can accept; the rest
@@ -234,7 +169,7 @@ func (n *Node) Output(c Credit) Output {
 	n.forwardReads()
 	if n.role == Leader {
 		n.startReadRound()
-		n.pipelineReadRound()
+		n.extAddReadRound()
 		n.replicate()
 	}
 	if c.Persist {
@@ -261,8 +196,8 @@ func (n *Node) Reuse(sent []Message) {
 // HasReady reports whether Output(c) would return anything.
 func (n *Node) HasReady(c Credit) bool {
 	o := &n.out
-	return len(o.Send) > 0 || o.Fenced != nil || len(o.Reads) > 0 || len(o.Load) > 0 || len(o.SendSnapshot) > 0 || len(o.Events) > 0 ||
-		n.readsWaiting() || n.role == Leader && (n.leaderState.dirty || n.canPipelineReads()) ||
+	return len(o.Send) > 0 || len(o.Reads) > 0 || len(o.Load) > 0 || len(o.SendSnapshot) > 0 || len(o.Events) > 0 ||
+		n.readsWaiting() || n.role == Leader && n.leaderState.dirty || n.extHasOutput() ||
 		c.Persist && n.needsPersist() ||
 		n.applier.restoreReady() ||
 		c.ApplyBytes > 0 && n.canApply()
@@ -274,12 +209,12 @@ func (n *Node) send(m Message) {
 	n.out.Send = append(n.out.Send, n.fillHeader(m))
 }
 
-// fillHeader sets the fields of m that identify the sender, and the term unless m has one.
+// fillHeader sets the sender of m, and the term unless m has one.
 func (n *Node) fillHeader(m Message) Message {
-	m.From, m.Incarnation, m.Epoch = n.cfg.ID, n.cfg.Incarnation, n.life
-	m.Lineage = n.lineage
+	m.From = n.cfg.ID
 	if m.Term == 0 {
 		m.Term = n.term
 	}
+	n.extSending(&m)
 	return m
 }

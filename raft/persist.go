@@ -82,8 +82,7 @@ func (n *Node) tickCommit() {
 	}
 }
 
-// takePersist collects all unpersisted state into one write. It returns nil if there is none. On a full disk, a reset
-// leaves the entries after the snapshot to the next write, because they may need the space that the reset frees.
+// takePersist collects all unpersisted state into one write. It returns nil if there is none.
 func (n *Node) takePersist() *Persist {
 	if !n.needsPersist() {
 		return nil
@@ -97,8 +96,8 @@ func (n *Node) takePersist() *Persist {
 	w.after = nil
 	switch {
 	case w.next > last:
-	case w.reset != nil && n.noRoom:
-		last = w.reset.Last.Index
+	case w.reset != nil && n.extDefersEntries():
+		last = w.reset.Last.Index // the next write has the entries after the snapshot, and their acknowledgements
 		p.HardState.Commit = last
 		w.after, p.After = p.After, nil
 	default:
@@ -131,6 +130,7 @@ func (n *Node) Persisted(write Write) {
 		n.out.Send = append(n.out.Send, r.held...)
 	}
 	w.waitingBytes -= n.payloadWithin(before+1, w.persisted)
+	n.extPersisted()
 	n.countOwnVote()
 	n.advanceLeaderCommit()
 	n.evictApplied()
@@ -138,7 +138,7 @@ func (n *Node) Persisted(write Write) {
 
 func (n *Node) writeDone(r writeRecord) {
 	w := &n.writer
-	w.durable = r.hardState.withNewerVote(w.durable) // Promised may already have recorded a newer term or vote
+	w.durable = n.extDurableState(r.hardState)
 	if r.reset != nil {
 		n.applier.resetDurable(*r.reset)
 	}
@@ -226,10 +226,10 @@ func (n *Node) sendDurable(m Message) {
 	m = n.fillHeader(m)
 	switch {
 	case n.mustPersist():
-		n.sendUnsynced(m)
+		n.extSendsEarly(m)
 		w.after = coalesce(w.after, m)
 	case len(w.inflight) > 0:
-		n.sendUnsynced(m)
+		n.extSendsEarly(m)
 		w.hold(m)
 	default:
 		n.out.Send = append(n.out.Send, m)
@@ -244,7 +244,7 @@ func (n *Node) sendInTerm(m Message) {
 	switch m = n.fillHeader(m); {
 	case w.durable.Term == n.term && w.durable.Vote == n.vote:
 		n.out.Send = append(n.out.Send, m)
-	case n.sendUnsynced(m):
+	case n.extSendsEarly(m):
 	case w.issuedState.Term == n.term && w.issuedState.Vote == n.vote:
 		w.hold(m)
 	default:
@@ -291,14 +291,19 @@ func (m *Message) merge(later *Message) bool {
 	}
 	switch {
 	case m.acknowledgesEntries() && later.acknowledgesEntries():
-		m.Match, m.Commit = max(m.Match, later.Match), later.Commit
+		m.Match = max(m.Match, later.Match)
 	case m.Type == HeartbeatReply:
-		m.Round, m.Reject = max(m.Round, later.Round), later.Reject
+		m.Round = max(m.Round, later.Round)
 	default:
 		return false
 	}
+	m.extMerged(later)
 	return true
 }
+
+// acknowledgesEntries reports whether m is a successful AppendEntriesReply. That is the only
+// message that must wait for entries, and not just the term and vote, to be durable.
+func (m *Message) acknowledgesEntries() bool { return m.Type == AppendEntriesReply && !m.Reject }
 
 // evictApplied evicts durable entries from memory as the limits require, starting with applied
 // entries.

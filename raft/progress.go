@@ -44,14 +44,13 @@ func (l *leaderState) search(id NodeID) (int, bool) {
 // matchIndex and nextIndex.
 //
 // Invariants:
-//  1. match < next. For one incarnation of the follower, match never decreases within a term.
+//  1. match < next. match never decreases within a term.
 //  2. Up to match, the follower's log is durable and identical to the leader's.
 //  3. In state Probe, the leader sends one AppendEntries and then pauses. In state Replicate, next
 //     advances as entries are sent, and inflight lists the unacknowledged messages.
 type progress struct {
-	id          NodeID
-	incarnation Incarnation // ID of the follower's disk in the configuration, or 0
-	voter       bool
+	id    NodeID
+	voter bool
 
 	departing   bool   // the member was removed, but still receives the log (see syncProgress)
 	departAt    Index  // index of the configuration that removed the member
@@ -60,12 +59,9 @@ type progress struct {
 
 	state         ProgressState
 	match, next   Index
-	received      Index // highest index that a stalled follower has reported in memory (ext_stalled_disk.go), or 0
-	paused        bool  // in state Probe: send no probe until the follower responds
+	paused        bool // in state Probe: send no probe until the follower responds
 	loading       LoadRequest
 	commitSent    Index // highest commit index sent with AppendEntries
-	lazyCommit    bool  // the follower accepts delayed commit index updates (ext_lazy_commit.go)
-	readIndex     Index // read index last sent to the follower, which must learn that it is committed
 	stalledTicks  int   // ticks for which entries have been in flight without match advancing
 	snapshot      Index // in state SnapshotTransfer: the delivered snapshot's last index, or 0
 	snapshotTicks int   // ticks since the snapshot was delivered
@@ -76,12 +72,11 @@ type progress struct {
 	silentTicks int    // ticks since the follower's last response
 	activeTicks int    // ticks for which the follower has been continuously active
 	heard       bool   // the follower has responded in this term
-	noRoom      bool   // the follower's last HeartbeatReply reported a nearly full disk
 	sentRound   uint64 // latest heartbeat round sent to the follower
 	ackedRound  uint64 // latest heartbeat round that the follower has acknowledged
 	ackOrder    int    // number of followers that acknowledged ackedRound before this follower
 
-	health health // see ext_priority.go
+	extProgress
 }
 
 // inflightAppend is one AppendEntries that isn't acknowledged yet.
@@ -97,7 +92,7 @@ func (p *progress) tick(electionTicks int) {
 	} else {
 		countTick(&p.activeTicks)
 	}
-	if len(p.inflight) > 0 || p.received > p.match {
+	if len(p.inflight) > 0 || p.held() > p.match {
 		countTick(&p.stalledTicks)
 	}
 }
@@ -113,11 +108,11 @@ func (p *progress) heardFrom() { p.silentTicks, p.heard = 0, true }
 func (p *progress) probe(next Index) {
 	p.state, p.next, p.paused = Probe, max(next, p.match+1), false
 	p.inflight, p.inflightBytes, p.stalledTicks, p.snapshot = nil, 0, 0, 0
-	p.received = min(p.received, p.next-1) // a restart may have erased the entries that the follower had only in memory
+	p.extProbing()
 }
 
-// held returns the index up to which the follower is known to have the leader's log, on disk or only in memory.
-func (p *progress) held() Index { return max(p.match, p.received) }
+// held returns the index up to which the follower is known to have the leader's log.
+func (p *progress) held() Index { return p.extHeld(p.match) }
 
 // startPipeline switches to state Replicate, starting with the first entry that the follower may lack.
 func (p *progress) startPipeline() {
@@ -148,16 +143,6 @@ func (p *progress) acknowledge(match Index) {
 	}
 	p.match = max(p.match, match)
 	p.release(p.match)
-}
-
-// receive records that the follower has the leader's log up to the given index, although not durably, and resumes
-// pipelining.
-func (p *progress) receive(last Index) {
-	p.received = max(p.received, last)
-	p.release(last)
-	if p.state == Probe {
-		p.startPipeline()
-	}
 }
 
 // release forgets the messages in flight up to the given index, which the follower has received.
@@ -194,28 +179,28 @@ func (n *Node) syncProgress() {
 }
 
 // syncMember creates or updates the leader's replication state (progress) for the member m. The state starts
-// afresh if the member has a new disk, or was removed and added again, because the member may then lack
+// afresh if the member was removed and added again, because the member may then lack
 // entries that it acknowledged earlier.
 func (n *Node) syncMember(m Member) {
 	l := n.leaderState
 	k, ok := l.search(m.ID)
 	if ok {
 		p := l.progress[k]
-		rebound := p.incarnation != 0 && p.incarnation != m.Incarnation
-		if !p.departing && !rebound {
-			p.voter, p.incarnation = m.votes(), m.Incarnation
+		if !p.departing && !p.extDiskReplaced(m) {
+			p.voter = m.votes()
+			p.extMemberUpdated(m)
 			return
 		}
 		l.progress = slices.Delete(l.progress, k, k+1)
 	}
-	p := &progress{id: m.ID, incarnation: m.Incarnation, voter: m.votes(), next: n.log.last() + 1}
+	p := &progress{id: m.ID, voter: m.votes(), next: n.log.last() + 1}
+	p.extMemberUpdated(m)
 	l.progress = slices.Insert(l.progress, k, p)
 }
 
-// matchOf returns the index up to which a member counts toward committing entries: its acknowledged
-// index, or 0 if its disk is known to have been rolled back.
+// matchOf returns the index up to which a member counts toward committing entries.
 func (n *Node) matchOf(id NodeID) Index {
-	if n.peerMarks.rolledBack(id) {
+	if n.extDistrusts(id) {
 		return 0
 	}
 	return n.acknowledgedBy(id)

@@ -11,8 +11,7 @@ package raft
 // An acknowledgement of round r proves that the follower still recognized this leader after round r
 // began. It therefore confirms round r and earlier rounds, but no later round. A read that arrives
 // during a round must wait for the next round, because the current round's acknowledgements may
-// have been sent before the read began. Over slow links, the next round may start before the
-// current round completes (ext_read_pipeline.go).
+// have been sent before the read began.
 //
 // A ReadIndex request from a follower also counts as that follower's confirmation, because the
 // follower sent it in the leader's term after the read began. If the follower and the leader form a
@@ -25,10 +24,6 @@ type reads struct {
 	forwarded []forwardedRead // sent to the leader and awaiting a response
 }
 
-// firstReadSeq returns the sequence number after which a process numbers its reads. A rolled-back disk repeats boot
-// numbers, so the upper half comes from the nonce. Otherwise a delayed response to another process could confirm a read.
-func firstReadSeq(nonce uint64) uint64 { return nonce >> 33 << 32 }
-
 type forwardedRead struct {
 	id    ReadID
 	ticks int
@@ -36,10 +31,9 @@ type forwardedRead struct {
 
 // leaderReads holds the reads that the leader has yet to confirm.
 type leaderReads struct {
-	waiting   []remoteRead // peers' reads for the next round; the leader's own read is reads.next
-	current   readRound    // the oldest round in flight
-	pipelined []readRound  // the later rounds in flight, oldest first
-	slow      bool         // the last completed round took overdueTicks or more
+	waiting []remoteRead // peers' reads for the next round; the leader's own read is reads.next
+	current readRound    // the round in flight
+	extLeaderReads
 }
 
 // remoteReadsMax bounds the number of peers' reads that wait for the next round. The leader rejects
@@ -74,7 +68,7 @@ func (n *Node) ReadIndex() (ReadID, error) {
 	}
 	if (r.next == ReadID{}) {
 		r.seq++
-		r.next = ReadID{Node: n.cfg.ID, Incarnation: n.cfg.Incarnation, Boot: n.cfg.Boot, Seq: r.seq}
+		r.next = n.extReadID(ReadID{Node: n.cfg.ID, Boot: n.cfg.Boot, Seq: r.seq})
 	}
 	return r.next, nil
 }
@@ -117,6 +111,19 @@ func (n *Node) startReadRound() {
 	n.confirmReads()
 }
 
+// confirmReadRounds completes each round in flight that a quorum has acknowledged.
+func (n *Node) confirmReadRounds() {
+	r := &n.leaderState.reads
+	for r.current.number != 0 {
+		ticks := r.current.ticks
+		n.confirmReads()
+		if r.current.number != 0 {
+			return
+		}
+		r.extRoundConfirmed(ticks)
+	}
+}
+
 // confirmReads completes the reads of the current round if a quorum has acknowledged the round.
 func (n *Node) confirmReads() {
 	f := &n.leaderState.reads.current
@@ -133,12 +140,14 @@ func (n *Node) confirmReads() {
 }
 
 // respondToRead sends a peer its read index. The peer cannot serve the read until it knows that
-// this index is committed, so the leader also schedules a commit index update, even if the peer
-// accepts delayed updates (ext_lazy_commit.go).
+// this index is committed, so the leader also schedules a commit index update.
 func (n *Node) respondToRead(r remoteRead, index Index) {
-	n.send(Message{Type: ReadIndexReply, To: r.from, Read: r.id, Commit: index})
+	reply := Message{Type: ReadIndexReply, To: r.from, Read: r.id}
+	reply.setReadIndex(index)
+	n.send(reply)
 	if p := n.leaderState.find(r.from); p != nil {
-		p.readIndex, n.leaderState.dirty = index, true
+		n.leaderState.dirty = true
+		p.extReadServed(index)
 	}
 }
 
@@ -146,16 +155,14 @@ func (n *Node) respondToRead(r remoteRead, index Index) {
 // immediately after the round began.
 const overdueTicks = 2
 
-// tickOverdue ages the read rounds in flight by one tick, and reports whether the current round has just become
+// tickOverdue ages the read round in flight by one tick, and reports whether that round has just become
 // overdue. If so, the caller sends a heartbeat to all members: the round may have gone to a bare quorum, and
 // one of those voters may be down. Responses to the new heartbeat also confirm the overdue round.
 func (r *leaderReads) tickOverdue() bool {
 	if r.current.number == 0 {
 		return false
 	}
-	for k := range r.pipelined {
-		countTick(&r.pipelined[k].ticks)
-	}
+	r.extTicked()
 	countTick(&r.current.ticks)
 	return r.current.ticks == overdueTicks
 }
@@ -202,7 +209,7 @@ func (n *Node) onReadIndexReply(m *Message) {
 			continue
 		}
 		n.reads.forwarded = append(n.reads.forwarded[:k:k], n.reads.forwarded[k+1:]...)
-		ready := ReadReady{ID: m.Read, Index: m.Commit, Term: m.Term}
+		ready := ReadReady{ID: m.Read, Index: m.ReadIndex(), Term: m.Term}
 		if m.Reject {
 			ready = ReadReady{ID: m.Read, Term: m.Term, Err: ErrLeaderChanged}
 		}
@@ -241,11 +248,13 @@ func (n *Node) failForwardedReads(err error) {
 // every round in flight, and the peers' reads that are waiting for the next round.
 func (n *Node) failLeaderReads() {
 	r := &n.leaderState.reads
-	for ; r.current.number != 0; r.advance() {
+	for r.current.number != 0 {
 		if (r.current.local != ReadID{}) {
 			n.failRead(r.current.local, ReasonLeaderChanged, ErrLeaderChanged)
 		}
 		n.rejectReads(r.current.remote)
+		r.current = readRound{}
+		r.extRoundFailed()
 	}
 	n.rejectReads(r.waiting)
 	r.waiting = nil

@@ -23,7 +23,7 @@ func (n *Node) Propose(data [][]byte) (EntryID, error) {
 		return EntryID{}, ErrNotLeader
 	case n.leaderState.transferee != 0:
 		return EntryID{}, ErrTransferring
-	case n.awaitsLineage():
+	case n.extRefusesCommands():
 		return EntryID{}, ErrNotReady
 	case max(n.leaderState.uncommittedBytes, n.writer.waitingBytes) >= n.cfg.UncommittedBytesMax:
 		return EntryID{}, ErrOverloaded
@@ -73,7 +73,9 @@ func (n *Node) replicateTo(p *progress) {
 	case Replicate:
 		for p.next <= n.log.last() && !p.full(&n.cfg) && n.sendNext(p) {
 		}
-		n.sendCommitUnlessLazy(p)
+		if !n.extDelaysCommit(p) {
+			n.sendCommit(p)
+		}
 	}
 }
 
@@ -124,16 +126,20 @@ func (n *Node) messagesToLoad(p *progress) int {
 // sendAppend sends the follower p an AppendEntries with the entries es, which start at index p.next. The
 // entries need not be durable on the leader yet (thesis §10.2.1).
 func (n *Node) sendAppend(p *progress, es []Entry) {
-	stamp, _ := n.log.stamps.at(p.next - 1)
-	n.send(Message{
-		Type: AppendEntries, To: p.id, Prev: n.log.id(p.next - 1), Entries: es, Commit: n.log.commit,
-		Stamp: stamp, Match: n.writer.persisted,
-	})
+	n.send(Message{Type: AppendEntries, To: p.id, Prev: n.log.id(p.next - 1), Entries: es, Commit: n.log.commit})
 	p.commitSent = n.log.commit
 	if p.state == Probe {
 		p.paused = true
 	} else if len(es) > 0 {
 		p.sent(es[len(es)-1].Index, payloadBytes(es))
+	}
+}
+
+// sendCommit sends the current commit index to the follower p, in an empty AppendEntries. It does nothing if
+// that index was already sent, or if the leader is not pipelining entries to the follower.
+func (n *Node) sendCommit(p *progress) {
+	if p.state == Replicate && p.commitSent < n.log.commit && p.next >= n.log.first() {
+		n.sendAppend(p, nil)
 	}
 }
 
@@ -193,8 +199,7 @@ func (n *Node) tickLeader() {
 		l.heartbeatElapsed = 0
 		n.broadcastHeartbeat()
 		n.probeStalled()
-		n.bindIncarnations()
-		n.returnLeadership()
+		n.extHeartbeatsSent()
 	} else if late {
 		n.broadcastHeartbeat()
 	}
@@ -266,6 +271,7 @@ func (n *Node) onAppendEntriesReply(m *Message) {
 		n.onRejected(p, m)
 	default:
 		p.heardFrom()
+		p.extResponded(m)
 		n.onAcknowledged(p, m)
 	}
 }
@@ -275,7 +281,6 @@ func (n *Node) onAppendEntriesReply(m *Message) {
 // told to campaign.
 func (n *Node) onAcknowledged(p *progress, m *Message) {
 	p.acknowledge(m.Match)
-	p.lazyCommit = m.Commit > 0
 	switch p.state {
 	case Probe:
 		p.startPipeline()

@@ -114,7 +114,7 @@ func TestPromisedReleasesNoAcknowledgement(t *testing.T) {
 	e := raft.Entry{Index: 4, Term: 4, Type: raft.EntryNoop}
 	e.CRC = raft.EntryCRC(e)
 	s.receive(2, raft.Message{Type: raft.AppendEntries, Term: 4, Prev: raft.EntryID{Term: 2, Index: 3}, Entries: []raft.Entry{e}})
-	s.node.Promised(raft.HardState{Term: 4})
+	s.node.VotePersisted(raft.HardState{Term: 4})
 	s.run()
 	if count(s.sent, raft.AppendEntriesReply) != 0 {
 		t.Fatalf("before the write: %v", s.sent)

@@ -11,18 +11,6 @@ func (n *Node) needSnapshot(p *progress) {
 	n.beginSnapshotTransfer(p, ReasonCompacted)
 }
 
-// OfferSnapshot makes the leader send a snapshot to the given follower, although the log may have that follower's next
-// entry. It does nothing on another member, or during a transfer to that follower. If the follower acknowledges entries in
-// the meantime, replication resumes without waiting for the transfer.
-func (n *Node) OfferSnapshot(to NodeID) {
-	if n.role != Leader {
-		return
-	}
-	if p := n.leaderState.find(to); p != nil && p.state != SnapshotTransfer {
-		n.beginSnapshotTransfer(p, ReasonNone)
-	}
-}
-
 func (n *Node) beginSnapshotTransfer(p *progress, why Reason) {
 	n.event(EventSnapshotNeeded, why, p.id, p.next)
 	next := p.next
@@ -93,11 +81,10 @@ func (n *Node) onInstallSnapshot(m *Message) {
 func (n *Node) install(meta SnapshotMeta) {
 	n.event(EventSnapshotInstalled, ReasonNone, n.leader, meta.Last.Index)
 	n.log.reset(meta.Last)
-	n.log.stamps = meta.Stamps
 	n.writer.replaced(meta)
 	n.recountWaitingBytes()
 	n.applier.install(meta)
 	n.configs.stack = []ConfigAt{meta.Config}
-	n.expireReportedCommit()
+	n.extSnapshotInstalled(meta)
 	n.configChanged()
 }

@@ -11,7 +11,7 @@ func (n *Node) Status() Status {
 		Config: ConfigAt{At: n.configs.active().At, Config: n.config().Clone()},
 
 		Incarnation: n.cfg.Incarnation, Committed: n.configs.at(n.log.commit), CommitTerm: n.log.term(n.log.commit),
-		Stamps: n.log.stamps, Conflict: n.conflict,
+		Stamps: n.log.stamps, Conflict: n.identity.conflict,
 	}
 	if n.role != Leader {
 		return s
@@ -21,7 +21,7 @@ func (n *Node) Status() Status {
 	for _, p := range n.leaderState.progress {
 		s.Progress = append(s.Progress, Progress{
 			ID: p.id, Learner: !p.voter, State: p.state, Match: p.match, Next: p.next,
-			InflightBytes: p.inflightBytes, ActiveTicks: p.activeTicks, SilentTicks: p.silentTicks, NoRoom: p.noRoom, Round: p.ackedRound,
+			InflightBytes: p.inflightBytes, ActiveTicks: p.activeTicks, SilentTicks: p.silentTicks, LowSpace: p.lowSpace, Round: p.ackedRound,
 			RecentActive: p.heard && p.active(n.cfg.ElectionTicks),
 		})
 	}
@@ -64,7 +64,7 @@ func (n *Node) Votes() []NodeID { return slices.Clone(n.ballot.granted) }
 
 // ReportedCommit returns the latest entry that a peer has reported as committed ([Node.Report]), or zero. This
 // member votes only for a candidate that has the entry.
-func (n *Node) ReportedCommit() EntryID { return n.peerReports.highestCommit }
+func (n *Node) ReportedCommit() EntryID { return n.identity.peerReports.highestCommit }
 
 // Pending returns the messages, read results and events that have accumulated for the next [Node.Output], so that a tracer
 // can attribute them to one call. The lists must not be modified or kept.

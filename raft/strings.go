@@ -70,13 +70,13 @@ func (m *Message) describe(b *strings.Builder) {
 			return
 		}
 		fmt.Fprintf(b, " match=%d", m.Match)
-		if m.Commit > 0 {
+		if m.LazyCommit() {
 			fmt.Fprintf(b, " commit=%d", m.Commit)
 		}
 	case Heartbeat:
-		fmt.Fprintf(b, " round=%d commit=%d%s", m.Round, m.Commit, verdict(m.Reject, "", " others have room"))
+		fmt.Fprintf(b, " round=%d commit=%d%s", m.Round, m.Commit, verdict(m.QuorumHasSpace(), "", " others have room"))
 	case HeartbeatReply:
-		fmt.Fprintf(b, " round=%d%s", m.Round, verdict(m.Reject, "", " no room"))
+		fmt.Fprintf(b, " round=%d%s", m.Round, verdict(m.LowSpace(), "", " no room"))
 	case InstallSnapshot:
 		if m.Snapshot != nil {
 			fmt.Fprintf(b, " last=%s", m.Snapshot.Last)
@@ -93,7 +93,7 @@ func (m *Message) describe(b *strings.Builder) {
 			b.WriteString(" refused")
 			return
 		}
-		fmt.Fprintf(b, " index=%d", m.Commit)
+		fmt.Fprintf(b, " index=%d", m.ReadIndex())
 	}
 }
 

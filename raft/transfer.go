@@ -40,7 +40,7 @@ func (n *Node) startTransfer(p *progress, why Reason) {
 
 func (n *Node) transferTarget(to NodeID) *progress {
 	if to == 0 {
-		return n.preferredTo(n.quickestSuccessor(), func(*progress) bool { return true })
+		return n.extSuccessor(n.quickestSuccessor(), func(*progress) bool { return true })
 	}
 	if m, ok := n.config().Find(to); !ok || !m.Voter {
 		return nil
@@ -48,12 +48,12 @@ func (n *Node) transferTarget(to NodeID) *progress {
 	return n.leaderState.find(to)
 }
 
-// quickestSuccessor returns the voter that can take over soonest, regardless of priorities, or nil.
+// quickestSuccessor returns the voter that can take over soonest, or nil.
 func (n *Node) quickestSuccessor() *progress {
 	// In an idle cluster, a crashed voter still has the highest match index.
 	active := func(p *progress) bool { return p.active(n.cfg.ElectionTicks) }
 	return cmp.Or(
-		n.leaderState.mostUpToDate(n.config(), func(p *progress) bool { return active(p) && !p.noRoom }),
+		n.leaderState.mostUpToDate(n.config(), func(p *progress) bool { return active(p) && !p.extUnfitToLead() }),
 		n.leaderState.mostUpToDate(n.config(), active),
 		n.leaderState.mostUpToDate(n.config(), func(*progress) bool { return true }),
 	)

@@ -15,33 +15,27 @@ func (n *Node) leaseHeld() bool {
 // ignoresElections returns the reason to refuse the vote or pre-vote request m without even
 // adopting its term, or ReasonNone if the request should be considered.
 func (n *Node) ignoresElections(m *Message) Reason {
-	switch {
-	case !n.ownIncarnationValid():
-		return ReasonWrongIncarnation
-	case n.leaseHeld() && !m.Transfer:
-		return ReasonLeaseHeld
-	case n.peerReports.excluded():
-		return ReasonNotVoter
-	case n.awaitsReports():
-		return ReasonStarted
-	case n.peerReports.lacksCommitted(m.LogEnd):
-		return ReasonLogBehind
+	why := ReasonNone
+	if n.leaseHeld() && !m.Transfer {
+		why = ReasonLeaseHeld
 	}
-	return ReasonNone
+	return n.extVetoesVote(m, why)
 }
 
 // onRequestPreVote tells the sender of a pre-vote request whether this member would vote for it. The
 // response is not binding. Learners respond too, because the candidate may know of a learner's promotion
 // before the learner does (etcd #10998).
 func (n *Node) onRequestPreVote(m *Message) {
-	if n.answerPreVote(m) == ReasonLogBehind {
-		n.campaignInsteadOf(m)
+	if why := n.judgePreVote(m); why != ReasonNone {
+		n.refuseVote(m, why)
+		return
 	}
+	n.event(EventPreVoteGranted, ReasonNone, m.From, m.LogEnd.Index)
+	n.send(Message{Type: RequestPreVoteReply, To: m.From, Term: m.Term})
 }
 
-// answerPreVote grants or refuses a pre-vote request. It returns the reason for a refusal, or
-// ReasonNone for a grant.
-func (n *Node) answerPreVote(m *Message) Reason {
+// judgePreVote returns the reason to refuse a pre-vote request, or ReasonNone. The rules are those of onRequestVote.
+func (n *Node) judgePreVote(m *Message) Reason {
 	why := n.ignoresElections(m)
 	switch {
 	case why != ReasonNone:
@@ -50,13 +44,7 @@ func (n *Node) answerPreVote(m *Message) Reason {
 	case !n.log.upToDate(m.LogEnd):
 		why = ReasonLogBehind
 	}
-	if why != ReasonNone {
-		n.refuseVote(m, why)
-		return why
-	}
-	n.event(EventPreVoteGranted, ReasonNone, m.From, m.LogEnd.Index)
-	n.send(Message{Type: RequestPreVoteReply, To: m.From, Term: m.Term})
-	return ReasonNone
+	return why
 }
 
 // onRequestVote grants at most one vote per term, and only to a candidate whose log is at least as up to date
@@ -93,5 +81,5 @@ func (n *Node) refuseVote(m *Message, why Reason) {
 	}
 	n.event(kind, why, m.From, m.LogEnd.Index)
 	n.sendInTerm(Message{Type: reply, To: m.From, Reject: true})
-	n.deferRequest(m, why)
+	n.extVoteRefused(m, why)
 }

@@ -41,7 +41,7 @@ func (r reception) verdict() {
 		return // see consequence
 	}
 	if ev := r.event(raft.EventMessageDropped); ev != nil {
-		r.say("n%d %s the message: %s.", r.receiver(), either(r.m.Type.Answers(), "ignores", "rejects"), r.whyDropped(ev.Reason))
+		r.say("n%d %s the message: %s.", r.receiver(), either(r.m.Type.IsResponse(), "ignores", "rejects"), r.whyDropped(ev.Reason))
 		return
 	}
 	switch r.m.Type {
@@ -97,7 +97,7 @@ func (r reception) explainResponse(response *raft.Message) {
 // droppedBecause has the reasons for dropping a message that need no values besides the receiver and the sender.
 var droppedBecause = map[raft.Reason]string{
 	raft.ReasonWrongIncarnation: "the configuration of n%d records another disk for n%d, which may therefore have forgotten its promises",
-	raft.ReasonForgotten:        "n%d remembers a later start or state of n%d, so the message is outdated or comes from an old copy of a disk",
+	raft.ReasonStateLost:        "n%d remembers a later start or state of n%d, so the message is outdated or comes from an old copy of a disk",
 	raft.ReasonOtherLineage:     "n%d and n%d belong to different cluster histories",
 	raft.ReasonNotMember:        "the configuration of n%d does not list n%d",
 	raft.ReasonOverloaded:       "n%d has reached a memory limit, so n%d must try again later",
@@ -393,7 +393,7 @@ func (r reception) consequence(ev raft.Event) {
 		r.configChange(ev)
 	case raft.EventTimeoutNowSent:
 		r.say("n%d has the whole log, up to index %d, so n%d asks it to take over with TimeoutNow.", ev.Peer, ev.Index, id)
-	case raft.EventMemberForgot:
+	case raft.EventMemberLostState:
 		r.say("n%d concludes that the disk of n%d is an old copy, and stops counting its votes and acknowledgements.", id, ev.Peer)
 	case raft.EventDisowned:
 		r.say("n%d accepts the evidence that its disk is an old copy, and halts.", id)

@@ -136,7 +136,7 @@ func (s *shadow) text() string {
 	return fmt.Sprintf("term %d vote %v log (%v, %v]", s.hard.Term, s.hard.Vote, s.base, s.end())
 }
 
-// While its disk is full, a member saves its term and vote in the WAL's superblock (see raft.Node.Promise). The
+// While its disk is full, a member saves its term and vote in the WAL's superblock (see raft.Node.PendingVote). The
 // term and vote can then be durable before the log writes that carry them, and an older log write must not revert
 // them.
 

@@ -126,7 +126,7 @@ func (g *Gate) HoldWrite(node *raft.Node) (bool, Timer) {
 		return true, Timer{}
 	}
 	count, bytes := node.Unwritten()
-	_, voting := node.Promise()
+	_, voting := node.PendingVote()
 	return g.HoldEntries(count, bytes, voting)
 }
 

@@ -140,7 +140,7 @@ func (c *Core) Step(ev Event, out *Output) {
 	case reclaimedEvent:
 		c.reclaimed(ev, out)
 	case promisedEvent:
-		c.node.Promised(ev.Hard)
+		c.node.VotePersisted(ev.Hard)
 
 	// From the apply actor.
 	case AppliedEvent:

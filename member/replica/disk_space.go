@@ -42,7 +42,7 @@ func (c *Core) quorumLacksSpace() bool {
 // election timeout, because a new leader must hear from its followers before it can repeat the report.
 func (c *Core) checkClusterSpace() {
 	c.space.noQuorum = c.node.Role() == raft.Leader && c.node.QuorumLacksSpace()
-	if c.node.OthersHaveRoom() {
+	if c.node.QuorumHasSpace() {
 		c.space.othersSpaceUntil = c.now + uint64(c.cfg.ElectionTicks)
 	}
 }

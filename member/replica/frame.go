@@ -77,7 +77,7 @@ func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 func (c *Core) send(messages []raft.Message, out *Output) {
 	for i := range messages {
 		m := &messages[i]
-		f := OutFrame{To: m.To, Answers: m.Type.Answers()}
+		f := OutFrame{To: m.To, Answers: m.Type.IsResponse()}
 		if n := len(m.Entries); n > 0 && c.cfg.frameShares(m.Entries[n-1].Data) {
 			f.Frame, f.Rest = transport.MessageFrameParts(m)
 		} else {

@@ -12,7 +12,7 @@ func (c *Core) flushPromise(out *Output) {
 	if !c.log.stuck {
 		return
 	}
-	if h, due := c.node.Promise(); due && h != c.log.promising {
+	if h, due := c.node.PendingVote(); due && h != c.log.promising {
 		c.log.promising = h
 		out.Events = append(out.Events, promiseEvent{Hard: h})
 	}

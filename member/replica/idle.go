@@ -57,7 +57,7 @@ func (c *Core) idleTicks() int {
 		}
 		idle = min(idle, ticksBefore(since+uint64(c.cfg.ElectionTicks/2), c.now))
 	}
-	if _, changes := c.node.MarksMoved(); changes != c.marks.changes {
+	if _, changes := c.node.HighWaterMarkChanges(); changes != c.marks.changes {
 		idle = min(idle, ticksBefore(c.marks.due, c.now))
 	}
 	return idle

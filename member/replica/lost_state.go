@@ -86,7 +86,7 @@ type savedMarks struct {
 // ([raft.HighWaterMark]), so that a rollback of a peer's disk is detected even after this member restarts. Urgent changes (a
 // peer's restart, a new term or a detected rollback) are saved immediately, and other changes once per second.
 func (c *Core) flushMarks(out *Output) {
-	urgentChanges, changes := c.node.MarksMoved()
+	urgentChanges, changes := c.node.HighWaterMarkChanges()
 	if c.marks.inFlight || urgentChanges == c.marks.urgentChanges && (changes == c.marks.changes || c.now < c.marks.due) {
 		return
 	}

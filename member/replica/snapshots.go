@@ -31,7 +31,7 @@ func snapshotConfig(cfg *Config) snapshotpolicy.Config {
 // measure describes the member to the policy. The result is valid until the next call.
 func (c *Core) measure() *snapshotpolicy.Member {
 	entries, bytes := c.node.Unwritten()
-	_, voting := c.node.Promise()
+	_, voting := c.node.PendingVote()
 	c.measured = snapshotpolicy.Member{
 		Now:              c.now,
 		First:            c.node.FirstIndex(),

@@ -21,7 +21,7 @@ var diskMutants = []mutant{
 		{"raft/replicate.go", "max(n.leaderState.uncommittedBytes, n.writer.waitingBytes) >=", "n.leaderState.uncommittedBytes >="},
 	}},
 	{id: "83g", name: "members campaign while they wait for a disk", edits: []edit{
-		{"raft/ext_slow_disk.go", "	return !n.voteDurable() || n.slow.waitTicks > 0 && n.slow.waitTerm == n.term\n", "	return false\n"},
+		{"raft/ext_slow_disk.go", "	return !n.voteDurable() || n.diskHealth.slow.waitTicks > 0 && n.diskHealth.slow.waitTerm == n.term\n", "	return false\n"},
 	}},
 	{id: "83h", name: "a vote that arrives after the candidate's timeout is dropped", tests: "./raft", run: "TestSlowDisksElect", edits: []edit{
 		{"raft/ext_slow_disk.go", "	if b == nil {\n", "	if true {\n"},

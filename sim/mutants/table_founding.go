@@ -8,7 +8,7 @@ var foundingMutants = []mutant{
 	}},
 	{id: "167c", name: "the first entry names no disk", edits: []edit{noFirstDisks}},
 	{id: "167d", name: "the lineage follows the first leader's no-op", edits: []edit{
-		{"raft/election.go", "	n.beginLineage()\n", ""},
+		{"raft/election.go", "	n.extBecameLeader()\n", ""},
 	}},
 	{id: "167e", name: "a sole founder doesn't listen for peers that expect it", edits: []edit{
 		{"member/recovery/bootstrap.go", "&& s.set.MayHavePeers {", "&& false {"},

@@ -23,10 +23,10 @@ var lateMutants = []mutant{
 		{"mvcc/hub.go", "	return []WatchResponse{{ID: NoWatchID, Revision: h.published}}", "	return []WatchResponse{{ID: NoWatchID, Revision: h.store.rev}}"},
 	}},
 	{id: "79a", name: "a candidate counts votes granted to another member", edits: []edit{
-		{"raft/dispatch.go", "	case m.To != n.cfg.ID:\n", "	case m.To != n.cfg.ID && m.Type != RequestVoteReply:\n"},
+		{"raft/validate.go", "	case m.To != n.cfg.ID:\n", "	case m.To != n.cfg.ID && m.Type != RequestVoteReply:\n"},
 	}},
 	{id: "79b", name: "a member counts pre-votes granted to another member", edits: []edit{
-		{"raft/dispatch.go", "	case m.To != n.cfg.ID:\n", "	case m.To != n.cfg.ID && m.Type != RequestPreVoteReply:\n"},
+		{"raft/validate.go", "	case m.To != n.cfg.ID:\n", "	case m.To != n.cfg.ID && m.Type != RequestPreVoteReply:\n"},
 	}},
 }
 

@@ -7,7 +7,7 @@ var lifeMutants = []mutant{
 		{"raft/ext_rollback.go", "return l.Boot < p.Boot || l.Nonce != p.Nonce", "return false"},
 	}, faults: "old-disk,kill"},
 	{id: "73b", name: "a member continues after it is told that it has lost state", edits: []edit{
-		{"raft/ext_rollback.go", "	n.out.Fenced = n.fence\n", "	n.fence = nil\n"},
+		{"raft/ext_rollback.go", "	n.out.Fenced = n.identity.fence\n", "	n.identity.fence = nil\n"},
 	}},
 	{id: "73c", name: "the record of peers' boot counts is not persisted", edits: []edit{
 		{"wal/disk_state.go", "Tail: r.Tail, Peers: r.Peers,", "Tail: r.Tail,"},
@@ -16,7 +16,7 @@ var lifeMutants = []mutant{
 		{"raft/ext_rollback.go", "l.Term < p.Term || l.Term == p.Term && l.Last < p.Match", "false && l.Term < p.Term"},
 	}},
 	{id: "73e", name: "acknowledgements from before a disk was reverted still count", edits: []edit{
-		{"raft/progress.go", "	if n.peerMarks.rolledBack(id) {\n		return 0\n	}\n", ""},
+		{"raft/progress.go", "	if n.extDistrusts(id) {\n		return 0\n	}\n", ""},
 	}, faults: "old-disk,kill,transfer"},
 }
 

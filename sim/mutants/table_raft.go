@@ -39,7 +39,7 @@ var raftMutants = []mutant{
 		{"raft/commit.go", "if n.log.term(i) != n.term {", "if false {"},
 	}},
 	{id: "7", name: "a new leader appends no no-op entry", edits: []edit{
-		{"raft/election.go", "	n.appendOwn(EntryNoop, n.termStamp())\n", ""},
+		{"raft/election.go", "	n.appendOwn(EntryNoop, n.extNoopData())\n", ""},
 		{"raft/election.go", "newLeaderState(n.log.last() + 1)", "newLeaderState(0)"},
 	}},
 	{id: "8a", name: "half of an even number of voters is a quorum", edits: []edit{
@@ -55,7 +55,7 @@ var raftMutants = []mutant{
 		{"raft/persist.go", "	w.persisted = max(w.persisted, r.validTo)", "	w.persisted = max(w.persisted, r.last)"},
 	}},
 	{id: "10a", name: "a follower acknowledges entries before they are on disk", edits: []edit{
-		{"raft/append.go", "	n.sendDurable(m)\n", "	n.send(m)\n"},
+		{"raft/append.go", "	n.sendDurable(", "	n.send("},
 	}},
 	{id: "10b", name: "acknowledgements of truncated entries are not withdrawn", edits: []edit{
 		{"raft/persist.go", "return m.Type == AppendEntriesReply && !m.Reject && m.Match >= from }", "return false && m.Match >= from }"},
@@ -127,7 +127,7 @@ var readMutants = []mutant{
 		{"raft/read.go", "if n.log.commit >= l.noop && n.config().quorum(asks) {", "if n.config().quorum(asks) {"},
 	}},
 	{id: "23", name: "a follower reads at its own commit index", edits: []edit{
-		{"raft/read.go", "ready := ReadReady{ID: m.Read, Index: m.Commit, Term: m.Term}", "ready := ReadReady{ID: m.Read, Index: min(m.Commit, n.log.commit), Term: m.Term}"},
+		{"raft/read.go", "ready := ReadReady{ID: m.Read, Index: m.ReadIndex(), Term: m.Term}", "ready := ReadReady{ID: m.Read, Index: min(m.ReadIndex(), n.log.commit), Term: m.Term}"},
 	}},
 	{id: "24a", name: "a heartbeat response of an older round counts for a newer round", edits: []edit{
 		{"raft/read.go", "return p != nil && p.ackedRound >= n.leaderState.reads.current.number", "return p != nil && p.ackedRound > 0"},
@@ -142,7 +142,7 @@ var readMutants = []mutant{
 		{"member/replica/apply_actor.go", "uint64(a.ready[n].Index) <= a.state.AppliedIndex() {", "uint64(a.ready[n].Index) <= a.state.AppliedIndex()+1 {"},
 	}},
 	{id: "24e", name: "the acknowledgements of a read round also confirm the rounds pipelined after it", tests: "./sim", run: "TestScenarios/pipelined-read-rounds", edits: []edit{
-		{"raft/ext_read_pipeline.go", "		r.advance()\n", "		confirmed := r.slow\n		if r.advance(); confirmed && r.current.number != 0 {\n			r.current.number = 1\n		}\n"},
+		{"raft/read.go", "		r.extRoundConfirmed(ticks)\n", "		r.extRoundConfirmed(ticks)\n		if confirmed := r.slow; confirmed && r.current.number != 0 {\n			r.current.number = 1\n		}\n"},
 	}},
 	{id: "24f", name: "over slow links, reads join the heartbeat round in flight", tests: "./sim", run: "TestScenarios/pipelined-read-rounds", edits: []edit{
 		{"raft/ext_read_pipeline.go", "	n.broadcastHeartbeat()\n", "	if len(l.reads.waiting) > 0 {\n		l.reads.current.remote, l.reads.waiting = append(l.reads.current.remote, l.reads.waiting...), nil\n		return\n	}\n	n.broadcastHeartbeat()\n"},
@@ -182,7 +182,7 @@ var memberMutants = []mutant{
 		{"raft/election.go", "if m, ok := c.Config.Find(n.cfg.ID); ok && m.votes() {", "if _, ok := c.Config.Find(n.cfg.ID); ok {"},
 	}},
 	{id: "31", name: "a learner that has not yet seen its promotion refuses to vote", edits: []edit{
-		{"raft/vote.go", "	case !n.ownIncarnationValid():\n		return ReasonWrongIncarnation\n", "	case !n.ownIncarnationValid() || n.mayCampaign() == ReasonNotVoter:\n		return ReasonWrongIncarnation\n"},
+		{"raft/vote.go", "	return n.extVetoesVote(m, why)\n", "	if n.mayCampaign() == ReasonNotVoter {\n		return ReasonWrongIncarnation\n	}\n	return n.extVetoesVote(m, why)\n"},
 	}},
 	{id: "32a", name: "a removed leader does not step down", edits: []edit{
 		{"raft/membership.go", "		n.stepDownRemoved()\n", ""},

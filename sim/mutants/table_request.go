@@ -6,7 +6,7 @@ var shortcutMutants = []mutant{
 		{"raft/ext_succession.go", "		n.onRequestVote(&early)", "		early.LogEnd = n.log.end()\n		n.onRequestVote(&early)"},
 	}},
 	{id: "100b", name: "a pre-vote is granted during succession without the log check", tests: "./raft", run: "TestSuccession", edits: []edit{
-		{"raft/ext_succession.go", "		if n.answerPreVote(&early) ==", "		if early.LogEnd = n.log.end(); n.answerPreVote(&early) =="},
+		{"raft/ext_succession.go", "		if n.judgePreVote(&early) ==", "		if early.LogEnd = n.log.end(); n.judgePreVote(&early) =="},
 	}},
 	{id: "100c", name: "a vote during succession is sent before it is durable", tests: "./raft", run: "TestSuccession", edits: []edit{
 		{"raft/ext_succession.go", "n.vote != 0 {\n", "n.vote != 0 {\n			n.send(Message{Type: RequestVoteReply, To: n.vote})\n"},
@@ -27,7 +27,7 @@ var shortcutMutants = []mutant{
 		{"raft/read.go", "p != nil && p.ackedRound >= ", "p != nil && p.sentRound >= "},
 	}, faults: "paused-leader"},
 	{id: "101d", name: "a member with a full disk acknowledges entries once its vote is durable", tests: "./raft", run: "TestPromisedReleasesNoAcknowledgement", edits: []edit{
-		{"raft/ext_full_disk_vote.go", "return m.Type == AppendEntriesReply && !m.Reject", "return false"},
+		{"raft/ext_full_disk_vote.go", "if m.acknowledgesEntries() {", "if false {"},
 	}},
 	{id: "101e", name: "a forwarded renewal of another term confirms the leader", tests: "./raft", run: "TestConfirmedBy", edits: []edit{
 		{"raft/ext_confirmation.go", " || c.Term != n.term", ""},

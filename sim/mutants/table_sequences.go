@@ -5,11 +5,11 @@ const sequenceTests = "./sim/operator"
 // Protections that several of the rows below take out.
 var (
 	noFloor        = edit{"raft/ext_peer_reports.go", "		w.highestCommit = r.Commit\n", ""}
-	noLeaderMarks  = edit{"raft/ext_rollback.go", ", m.Type == AppendEntries, m.Type == Heartbeat:", ":"}
+	noLeaderMarks  = edit{"raft/ext_rollback.go", "m.LeaderDurableIndex())", "0)"}
 	noRelation     = edit{"member/recovery/history.go", "commonPast(own, peer), diverged(own, peer)", "true, false"}
-	noConflictHalt = edit{"raft/dispatch.go", "if n.haltOnConflict(m) {", "if false {"}
-	noLineageCheck = edit{"raft/dispatch.go", "if n.otherLineage(m) {", "if false {"}
-	noFounders     = edit{"raft/election.go", " && !n.lacksFounder(&n.ballot):", ":"}
+	noConflictHalt = edit{"raft/ext_conflict.go", "if n.haltOnConflict(m) {", "if false {"}
+	noLineageCheck = edit{"raft/ext_rollback.go", "if n.otherLineage(m) {", "if false {"}
+	noFounders     = edit{"raft/election.go", " && !n.extNeedsMoreVotes():", ":"}
 	noFirstDisks   = edit{"raft/ext_lineage.go", "next, _, _ := n.withKnownIncarnations()", "next := n.config().Clone()"}
 )
 
@@ -25,7 +25,7 @@ var sequenceMutants = []mutant{
 	{id: "141b", name: "a voter ignores what a third member knows to be committed", edits: []edit{noFloor},
 		tests: sequenceTests, run: "TestNamed/^replaced-and-dialed$"},
 	{id: "141c", name: "a member votes although a peer has committed its removal", edits: []edit{
-		{"raft/vote.go", "case n.peerReports.excluded():", "case false:"},
+		{"raft/extensions.go", "	return n.reportsForbid(m.LogEnd)\n", "	if n.identity.peerReports.excluded() {\n		return ReasonNone\n	}\n	return n.reportsForbid(m.LogEnd)\n"},
 	}, tests: sequenceTests, run: "TestNamed/^removed-voter$"},
 	{id: "141d", name: "a member takes part in elections although a peer has committed the replacement of its disk", edits: []edit{
 		{"member/recovery/refusals.go", "(removed || replaced)", "(removed || false && replaced)"},
@@ -35,7 +35,7 @@ var sequenceMutants = []mutant{
 	{id: "142b", name: "a snapshot of a conflicting history replaces committed entries", edits: []edit{noRelation, noConflictHalt},
 		tests: sequenceTests, run: "TestNamed/^old-leader-compacted$"},
 	{id: "142c", name: "histories are compared by term and index, without stamps", edits: []edit{
-		{"raft/election.go", "n.appendOwn(EntryNoop, n.termStamp())", "n.appendOwn(EntryNoop, nil)"},
+		{"raft/election.go", "n.appendOwn(EntryNoop, n.extNoopData())", "n.appendOwn(EntryNoop, nil)"},
 	}, tests: sequenceTests, run: "TestNamed/^old-leader-same-term$"},
 	{id: "142d", name: "a conflict raises no alarm", edits: []edit{
 		{"member/recovery/monitor.go", "&state.AlarmRequest{Activate: true,", "&state.AlarmRequest{Activate: false,"},
@@ -44,7 +44,7 @@ var sequenceMutants = []mutant{
 		{"member/recovery/check_peer.go", "return slices.ContainsFunc(m.accepted, proven)", "return true || slices.ContainsFunc(m.accepted, proven)"},
 	}, tests: sequenceTests, run: "TestNamed/^old-leader-same-term$"},
 	{id: "143", name: "a member that was away refuses its vote to a member that has rejoined", edits: []edit{
-		{"raft/dispatch.go", " && !n.mayBeRebound(m):", ":"},
+		{"raft/ext_rollback.go", " && !n.mayBeRebound(m):", ":"},
 	}, tests: sequenceTests, run: "TestNamed/^wedge$"},
 	{id: "144", name: "a wiped founder and a founder that starts late fork the cluster", edits: []edit{noFounders, noFirstDisks},
 		tests: sequenceTests, run: "TestNamed/^late-founder$"},

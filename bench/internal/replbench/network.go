@@ -83,7 +83,7 @@ func connectOverTCP(members []*member) (links transports, err error) {
 			if lowload.Process.Now() {
 				send, answer = t.SendNow, t.AnswerNow
 			}
-			if message.Type.Answers() {
+			if message.Type.IsResponse() {
 				send = answer
 			}
 			send(to, transport.AppendMessageFrame(nil, message))

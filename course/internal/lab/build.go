@@ -140,6 +140,9 @@ func (w *Workspace) explain(err error) error {
 		}
 		lines = append(lines, line)
 	}
+	if strings.Contains(failed.Output, ".succession undefined") {
+		lines = append(lines, "The lab no longer asks for Holdfast's extensions of Raft. Delete the lines that use n.succession.")
+	}
 	return &CompileError{strings.Join(lines, "\n")}
 }
 

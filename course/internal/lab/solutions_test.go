@@ -53,7 +53,8 @@ func wrongSolutions(l *Lab) (list []variant) {
 	return list
 }
 
-// right has a correct solution of each lab that differs from the production code wherever the handout allows.
+// right has a correct solution of each lab that differs from the production code wherever the handout allows. No such
+// solution calls an extension of Raft.
 var right = map[string]variant{
 	"quorum": edit("counting instead of sorting", "slices.Sort(v)\n\treturn v[len(v)-(len(v)/2+1)]",
 		"best := Index(0)\nfor _, i := range v {\nhave := 0\nfor _, k := range v { if k >= i { have++ } }\nif 2*have > len(v) { best = max(best, i) }\n}\nreturn best",
@@ -61,9 +62,10 @@ var right = map[string]variant{
 	"vote": edit("the log is compared first", "case why != ReasonNone:", "case !n.log.upToDate(m.LogEnd):\nwhy = ReasonLogBehind\ncase why != ReasonNone:",
 		"n.vote = m.From\n\tn.resetElectionTimer()", "defer n.resetElectionTimer()\nn.vote = m.From"),
 	"campaign": edit("other timeouts and another order", "+ n.cfg.Rand.IntN(n.cfg.ElectionTicks)", "*2 - 1 - n.cfg.Rand.IntN(n.cfg.ElectionTicks)", "spread > 0", "false",
-		"n.retryCampaignSoon()", "", "range n.config().Members", "range slices.Backward(n.config().Members)"),
+		"range n.config().Members", "range slices.Backward(n.config().Members)",
+		"n.extTimerReset()", "", "n.extTermChanged()", "", " && !n.extNeedsMoreVotes()", "", " || n.extConcedes()", ""),
 	"commit": edit("the budget is released by entry", "if from <= i {", "for k := from; k <= i; k++ {", "slice(from, i)", "slice(k, k)",
-		"p != nil", "true", "n.log.term(i) != n.term", "i < n.leaderState.noop"),
+		"p != nil", "true", "n.log.term(i) != n.term", "i < n.leaderState.noop", "n.matchOf", "n.acknowledgedBy"),
 	"append": edit("no guard, and a binary search", "from <= n.log.commit", "false",
 		"k := n.log.firstConflict(es)", "k := sort.Search(len(es), func(k int) bool { return n.log.firstConflict(es[k:k+1]) == 0 })"),
 	"backtrack": edit("fewer conditions, and early flags", " || prev > n.log.last()", "", "p.snapshot == 0 || ", "",

@@ -88,7 +88,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) {
 	case "corrupt":
 		s.policy.Damaged(metaAt(s.newest).Last, 0)
 	case "starve":
-		s.followers = []raft.Progress{{ID: 2, Match: s.Last, Next: s.Last + 1, NoRoom: true, RecentActive: true}}
+		s.followers = []raft.Progress{{ID: 2, Match: s.Last, Next: s.Last + 1, LowSpace: true, RecentActive: true}}
 	default:
 		t.Fatalf("unknown command %q", d.Cmd)
 	}

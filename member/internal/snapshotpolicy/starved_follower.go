@@ -39,7 +39,7 @@ func (p *Policy) FollowersDue(now uint64, leads bool) bool {
 // snapshot, that snapshot becomes due instead. Starved takes ownership of followers.
 func (p *Policy) Starved(m *Member, commit raft.Index, followers []raft.Progress) (offer []raft.NodeID) {
 	before := p.starvation
-	full := slices.DeleteFunc(followers, func(f raft.Progress) bool { return !f.NoRoom || !f.RecentActive })
+	full := slices.DeleteFunc(followers, func(f raft.Progress) bool { return !f.LowSpace || !f.RecentActive })
 	p.starvation = starvation{due: m.Now + starvedElections*p.cfg.ElectionTicks, commit: commit, full: full}
 	for _, f := range full {
 		switch {

@@ -147,18 +147,7 @@ func exitedLeader() {
 	}
 }
 
-func lazyFollower() {
-	commitOfResponse := func(lazy bool) raft.Index {
-		m := setup{}.follower()
-		m.SetLazyCommit(lazy)
-		response, _ := m.receive(appendRequest(1, raft.EntryID{}, 1, 1, 1)).sentTo(2, raft.AppendEntriesReply)
-		return response.Commit
-	}
-	require(commitOfResponse(true) == 1, "with lazyCommit, an acknowledgement lacked the follower's current commit index, so the leader sends an extra message for each commit")
-	require(commitOfResponse(false) == 0, "without lazyCommit, an acknowledgement had a commit index, so the leader delays commits for which the follower's clients wait")
-}
-
-// followerState describes a follower with lazyCommit that has received four entries and committed index 2.
+// followerState describes a follower that has received four entries and committed index 2.
 type followerState struct {
 	who                  string
 	slowDisk, overloaded bool
@@ -194,7 +183,6 @@ func (s followerState) follower() *member {
 			c.UncommittedBytesMax = entryBytes
 		}
 	}}.follower()
-	m.SetLazyCommit(true)
 	m.slowDisk = s.slowDisk
 	m.receive(appendRequest(slices.Max(s.log), raft.EntryID{}, 2, s.log...))
 	require(m.last() == 4 && m.Commit() == 2, "a follower with an empty log did not adopt a request's entries and commit index, so it never catches up")
@@ -242,7 +230,6 @@ func (s followerState) judgeRequest(prev, last, leaderCommit raft.Index) {
 	require(m.Commit() == commit, "%s has the commit index %d instead of %d, so it applies entries at the wrong time", situation, m.Commit(), commit)
 	if !s.slowDisk && !reject {
 		require(response.Match == match, "%s did not acknowledge index %d, so the leader can't continue", situation, match)
-		require(response.Commit == commit, "%s did not respond with its commit index despite lazyCommit, so the leader sends an extra message for each commit", situation)
 	}
 }
 

@@ -177,17 +177,6 @@ func acknowledgedSnapshot() {
 	}
 }
 
-func lazyCommit() {
-	m := setup{}.establishedLeader()
-	notified := func(commitOfFollower raft.Index) bool {
-		m.propose(1)
-		_, ok := m.receive(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: m.last(), Commit: commitOfFollower}).sentTo(2, raft.AppendEntries)
-		return ok
-	}
-	require(!notified(1), "a leader sent its commit index at once to a follower that asked for lazy commits, so each write costs an extra message")
-	require(notified(0), "a leader did not send its commit index at once to a follower that no longer asks for lazy commits, so the follower's clients wait")
-}
-
 func transferTarget() {
 	m := setup{}.establishedLeader()
 	m.propose(1)
@@ -214,10 +203,8 @@ func acknowledgedInEveryState() {
 		m := leader()
 		state := m.progress(2).State
 		const situation = "a follower in the state %v acknowledged the whole log, and the leader "
-		o := m.receive(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: m.last(), Commit: 1})
+		m.acknowledgement(2, m.last())
 		require(m.Commit() == m.last(), situation+"did not commit, so writes wait", state)
-		_, notified := o.sentTo(2, raft.AppendEntries)
-		require(!notified, situation+"ignored its request for lazy commits, which costs an extra message", state)
 
 		m = leader()
 		must(m.Transfer(2))

@@ -80,27 +80,6 @@ func voteQuorums() {
 	require(harm == "", "%s", harm)
 }
 
-// lostOnSlowDisk follows the rules for slow disks: after a slow write of its own, a candidate's timer pauses until
-// every voter has responded.
-func lostOnSlowDisk() {
-	m := setup{}.follower()
-	m.slowDisk = true
-	m.Campaign()
-	m.winPreVote()
-	m.tick(m.config.ElectionTicks)
-	m.completeWrite()
-	timerRuns := func() bool {
-		before, _ := m.ElectionTimer()
-		m.tick(1)
-		after, _ := m.ElectionTimer()
-		return after != before
-	}
-	require(!timerRuns(), "a candidate did not note that its vote is durable, so on slow disks it times out before any voter can respond")
-	m.refusal(2)
-	m.refusal(3)
-	require(timerRuns(), "a candidate did not note that it has lost, so on slow disks it keeps waiting for voters that have responded")
-}
-
 func timeoutRange() {
 	m := setup{configure: func(c *raft.Config) { c.ElectionTicks, c.HeartbeatTicks = 10, 1 }}.follower()
 	chosen := map[int]bool{}
@@ -121,15 +100,6 @@ func repeatableTimeouts() {
 		_, second := setup{}.follower().ElectionTimer()
 		require(first == second, "two members with equal random sources chose different election timeouts, so a failed run can't be replayed")
 	}
-}
-
-func savedRequest() {
-	m := setup{}.follower()
-	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
-	m.receive(raft.Message{Type: raft.RequestVote, From: 2, Term: 2})
-	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
-	m.PeerClosed(3)
-	require(!m.drain().granted(2), "a member granted a vote request that it had saved before its leader's last heartbeat, and so spends its vote on a campaign that is over")
 }
 
 func voteRequests() {
@@ -172,18 +142,6 @@ func requestedElection() {
 	require(!early, "a member reported its candidacy before it had raised its term, so logs and the explorer show the wrong term")
 }
 
-// returningLeader begins with the exit of the leader's process, which makes the member a pre-candidate.
-func returningLeader() {
-	m := setup{}.follower()
-	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
-	m.PeerClosed(3)
-	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
-	require(m.Leader() == 0, "a reset of the election timer erased the record of the leader's exit, so a late heartbeat delays the election by a whole timeout")
-	m.winPreVote()
-	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
-	require(m.Leader() == 3, "a candidate kept its record of the previous leader's exit, so it does not follow that member as the leader of the new term")
-}
-
 func withoutPreVote(c *raft.Config) { c.DisablePreVote = true }
 
 // ownVote starts a second election while the vote of the first is being written.
@@ -213,19 +171,6 @@ func unsentRequests() {
 	m.completeWrite()
 	for _, request := range m.completeWrite().sent(raft.RequestVote) {
 		require(request.Term == m.Term(), "a candidate in term %d sent a request of its abandoned term %d, so messages pile up while its disk is slow", m.Term(), request.Term)
-	}
-}
-
-// slowVoter writes a new term on a follower, with and without a vote.
-func slowVoter() {
-	for _, logEnd := range []raft.EntryID{entryID(1, 1), {}} {
-		m := setup{snapshot: 1, configure: withoutPreVote}.follower()
-		m.slowDisk = true
-		m.receive(raft.Message{Type: raft.RequestVote, From: 2, Term: 2, LogEnd: logEnd})
-		m.tick(m.config.ElectionTicks)
-		m.completeWrite()
-		m.Campaign()
-		require(m.Role() == raft.PreCandidate, "a follower did not note that its term and vote are durable, so on slow disks it raises the term before other voters can respond")
 	}
 }
 
@@ -276,13 +221,4 @@ func everyDefeat() {
 		forbid(m.Status().Vote != vote, "a %v forgot its vote when it lost, so it can vote twice in one term", role)
 		require(m.elapsed() > 0, "a %v reset its election timer when it lost, so rivals that lose together split the vote again", role)
 	}
-}
-
-func savedPreVote() {
-	m := setup{}.follower()
-	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
-	m.receive(raft.Message{Type: raft.RequestPreVote, From: 2, Term: 2})
-	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
-	m.PeerClosed(3)
-	require(len(m.drain().sent(raft.RequestPreVoteReply)) == 0, "a member responded to a pre-vote request that it had saved before its leader's last heartbeat, and so supports a campaign that is over")
 }

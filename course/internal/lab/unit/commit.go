@@ -23,15 +23,6 @@ func leaderDisk() {
 	require(notice.Commit == 2, "a leader did not send its new commit index at once, so the clients of its followers wait")
 }
 
-// lostDisk restarts member 2 with a disk that lacks the term in which it has acknowledged an entry.
-func lostDisk() {
-	m := setup{members: voters(5)}.leader()
-	m.receive(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: 1, Epoch: raft.Epoch{Boot: 1, Nonce: 1}})
-	m.receive(raft.Message{Type: raft.Announce, From: 2, Epoch: raft.Epoch{Boot: 2, Nonce: 2}})
-	m.acknowledgement(3, 1)
-	forbid(m.Commit() > 0, "a leader counted a member that is known to have lost its disk, so a committed entry is on only two of five members")
-}
-
 // releasedBudget commits no entry, one entry and several entries at a time. The leader's own entries differ in size, and
 // the last is large and stays uncommitted, because ProposalRoom hides a negative count.
 func releasedBudget() {
