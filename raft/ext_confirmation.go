@@ -9,9 +9,9 @@ type Confirmation struct {
 }
 
 // Confirmation returns the Confirmation for the requests that have reached this member so far. The result is zero
-// until this member's term is durable, and if the leader has not reported PeerReport.ReadsConfirmations.
+// until this member's term is durable, and until the leader has reported ([Node.Report]).
 func (n *Node) Confirmation() Confirmation {
-	if n.halted() || !n.voteDurable() || !n.reportOf(n.leader).ReadsConfirmations {
+	if n.halted() || !n.voteDurable() || !n.hasReported(n.leader) {
 		return Confirmation{}
 	}
 	return Confirmation{Term: n.term, Nonce: n.identity.epoch.Nonce}

@@ -40,9 +40,9 @@ func TestConfirmedBy(t *testing.T) {
 	}
 }
 
-func TestConfirmationNeedsDurableTermAndCapableLeader(t *testing.T) {
+func TestConfirmationNeedsDurableTerm(t *testing.T) {
 	s := newSingleNode(t, diskWith(3, 1, 1))
-	s.node.Report(raft.PeerReport{ID: 2, ReadsConfirmations: true})
+	s.node.Report(raft.PeerReport{ID: 2})
 	s.hold = true
 	s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 2, Round: 1})
 	if got := s.node.Confirmation(); got.Term != 0 {
@@ -53,8 +53,12 @@ func TestConfirmationNeedsDurableTermAndCapableLeader(t *testing.T) {
 	if got := s.node.Confirmation(); got.Term != 2 {
 		t.Errorf("after the term is durable: %+v", got)
 	}
-	s.node.Report(raft.PeerReport{ID: 2})
+}
+
+func TestConfirmationNeedsLeadersReport(t *testing.T) {
+	s := newSingleNode(t, diskWith(3, 1, 1))
+	s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 2, Round: 1})
 	if got := s.node.Confirmation(); got.Term != 0 {
-		t.Errorf("for a leader that can't read it: %+v", got)
+		t.Errorf("before the leader's report: %+v", got)
 	}
 }

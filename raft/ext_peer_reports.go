@@ -20,8 +20,6 @@ type PeerReport struct {
 	// ticks, or 0 if the timeout is unknown.
 	Priority      int32
 	ElectionTicks int
-	// ReadsConfirmations is true if the peer's driver accepts requests with a [Confirmation].
-	ReadsConfirmations bool
 }
 
 // peerReports holds the latest PeerReport of each peer, and strengthens the election restriction.

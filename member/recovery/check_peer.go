@@ -79,7 +79,6 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 	if refusal == nil {
 		m.accepted = remember(m.accepted, c)
 		report.Priority = peer.Priority
-		report.ReadsConfirmations = peer.ReadsConfirmations
 		report.ElectionTicks = int(min(peer.ElectionMicros/uint64(m.cfg.TickMicros), math.MaxInt32))
 	}
 	return refusal, replica.PeerReportEvent{Report: report}

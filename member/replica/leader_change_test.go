@@ -138,13 +138,13 @@ func TestCanceledWriteIsNotResent(t *testing.T) {
 // A forwarded renewal needs no round of heartbeats if its follower and the leader form a quorum.
 func TestForwardedRenewalConfirmsLeader(t *testing.T) {
 	for _, tc := range []struct {
-		members       int
-		capable, want bool
-	}{{3, true, true}, {3, false, false}, {5, true, false}} {
+		members int
+		want    bool
+	}{{3, true}, {5, false}} {
 		c := newCluster(t, tc.members, nil)
 		leader, follower := c.leader(), c.follower()
 		grant(c, leader, 7, 60)
-		follower.step(PeerReportEvent{Report: raft.PeerReport{ID: leader.id, ReadsConfirmations: tc.capable}})
+		follower.step(PeerReportEvent{Report: raft.PeerReport{ID: leader.id}})
 		c.deliver = func(_, _ raft.NodeID, f transport.Frame) int {
 			if f.Kind == transport.KindRaft {
 				return 0
