@@ -19,7 +19,8 @@ const module = "github.com/holdfast-db/holdfast"
 var intendedChanges = map[string]string{
 	"raft": `Life Message.Life FenceNotice.Life (*Node).Life
 		PeerMark (*Node).PeerMarks DiskState.Peers Fence.Mark FenceNotice.Mark
-		(*Node).SetNoRoom (*Node).ShortOfRoom (*Node).OthersSuffice PeerReport.ReadsConfirmations`,
+		(*Node).SetNoRoom (*Node).ShortOfRoom (*Node).OthersSuffice (*Node).OthersHaveRoom Progress.NoRoom PeerReport.ReadsConfirmations
+		(*Node).Promise (*Node).Promised (*Node).MarksMoved MessageType.Answers Checkpoint.Handed EventMemberForgot ReasonForgotten`,
 	"transport/tcp": "Config.Mark",
 	"wal": `ErrAmnesiac (*Log).TakeBackStart Floor SuperRow.Floor Mend OpenMend (*CorruptError).Mendable
 		PeerMark (*Log).SetPeers Recovered.Peers Remembered SuperRow.Peers`,
