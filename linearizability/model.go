@@ -2,6 +2,7 @@ package linearizability
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -26,9 +27,7 @@ func NewState(revision int64, kvs []KeyValue) *State {
 // Clone returns an independent copy.
 func (s *State) Clone() *State {
 	c := &State{Revision: s.Revision, kvs: make(map[string]KeyValue, len(s.kvs)), keys: slices.Clone(s.keys)}
-	for k, v := range s.kvs {
-		c.kvs[k] = v
-	}
+	maps.Copy(c.kvs, s.kvs)
 	return c
 }
 

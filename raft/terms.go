@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 )
 
@@ -58,8 +59,7 @@ func (t *termTable) contains(id EntryID) bool {
 // highest returns t.prev.
 func (t *termTable) highest(i Index, term Term) EntryID {
 	i = min(i, t.last)
-	for k := len(t.runs) - 1; k >= 0; k-- {
-		r := t.runs[k]
+	for _, r := range slices.Backward(t.runs) {
 		if r.Index <= i {
 			if r.Term <= term {
 				return EntryID{Term: r.Term, Index: i}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -105,8 +106,8 @@ func (s *Server) open() (err error) {
 	var opened []func()
 	defer func() {
 		if err != nil {
-			for i := len(opened) - 1; i >= 0; i-- {
-				opened[i]()
+			for _, undo := range slices.Backward(opened) {
+				undo()
 			}
 		}
 	}()

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -109,7 +110,7 @@ var pOps = param{
 		if t.Done() || isOneOf(t.Peek(), "in", "after", "times", "landing", "for") {
 			return nil
 		}
-		for _, name := range strings.Split(t.Peek(), ",") {
+		for name := range strings.SplitSeq(t.Peek(), ",") {
 			k, ok := parseOp(name)
 			if !ok {
 				return t.Want("disk operations (read,write,sync,open,create,list,rename,remove,mkdir,syncdir,lock,truncate,allocate)")
@@ -131,12 +132,7 @@ func parseOp(name string) (disk.OpKind, bool) {
 }
 
 func isOneOf(s string, words ...string) bool {
-	for _, w := range words {
-		if s == w {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(words, s)
 }
 
 // pPart restricts an action to files whose names contain a text.

@@ -176,7 +176,7 @@ func (s *setting) apply(p *Plan) error {
 	if !strings.Contains(s.name, ".") && s.name != "DriftPPM" {
 		return s.at.Fail("settings have names like Raft.ElectionTicks, Net.DropPPM, Load.Keys, or DriftPPM")
 	}
-	for _, name := range strings.Split(s.name, ".") {
+	for name := range strings.SplitSeq(s.name, ".") {
 		if v.Kind() != reflect.Struct {
 			return s.at.Fail("unknown setting %q", s.name)
 		}

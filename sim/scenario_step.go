@@ -317,12 +317,7 @@ func (n *Node) holds(o *op) bool {
 	if o.request == nil {
 		return false
 	}
-	for _, id := range n.w.scenario.placed[replica.RequestIDOf(o.request)] {
-		if n.checker.shadow.holds(id) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(n.w.scenario.placed[replica.RequestIDOf(o.request)], n.checker.shadow.holds)
 }
 
 // committed reports whether the operation was committed and applied.

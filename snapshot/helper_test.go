@@ -118,11 +118,9 @@ func equalRows(a, b []row) error {
 // onGoroutines is a Runner as a server has one.
 func onGoroutines(task func()) (wait func()) {
 	var wg sync.WaitGroup
-	wg.Add(1)
-	go func() {
-		defer wg.Done()
+	wg.Go(func() {
 		task()
-	}()
+	})
 	return wg.Wait
 }
 

@@ -214,9 +214,8 @@ func (t *runner) rounds(ctx context.Context) (result Result) {
 			break // interrupted: the rounds before it stand
 		}
 		if err != nil {
-			var broken *verdictError
 			result.Class = NotBack
-			if errors.As(err, &broken) {
+			if broken, ok := errors.AsType[*verdictError](err); ok {
 				result.Class = broken.class
 			}
 			result.Reason = fmt.Sprintf("seed %d, round %d: %v\n%s", c.Seed, number, err, t.rig.cluster.LogTails(20))

@@ -30,9 +30,9 @@ func TestCommentsListEveryMethod(t *testing.T) {
 	must(t, err)
 	methods := 0
 	for _, typ := range []reflect.Type{reflect.TypeFor[vfs.FS](), reflect.TypeFor[vfs.File]()} {
-		for i := range typ.NumMethod() {
+		for method := range typ.Methods() {
 			methods++
-			if name := typ.Method(i).Name; !strings.Contains(string(source), "\n//\t"+name+"(") {
+			if name := method.Name; !strings.Contains(string(source), "\n//\t"+name+"(") {
 				t.Errorf("the comment of %s omits %s", typ.Name(), name)
 			}
 		}

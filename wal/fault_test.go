@@ -111,8 +111,7 @@ func (s *scene) verdict(t *testing.T) (string, *CorruptError) {
 	t.Helper()
 	before := s.fs.Clone()
 	l, rec, err := Open(s.o)
-	var corrupt *CorruptError
-	if errors.As(err, &corrupt) {
+	if corrupt, ok := errors.AsType[*CorruptError](err); ok {
 		sameDisk(t, before, s.fs)
 		return "refuses", corrupt
 	}

@@ -204,11 +204,11 @@ func (l *Log) readTail(bytesMax int) ([]raft.Entry, error) {
 		return nil, nil
 	}
 	from, size := last, 0
-	for i := len(l.state.spans) - 1; i >= 0; i-- {
-		if size += int(l.state.spans[i].bytes); size > bytesMax {
+	for _, span := range slices.Backward(l.state.spans) {
+		if size += int(span.bytes); size > bytesMax {
 			break
 		}
-		from = l.state.spans[i].first
+		from = span.first
 	}
 	return l.readAll(from, last)
 }

@@ -79,8 +79,7 @@ func ExactArgs(n int) cobra.PositionalArgs {
 
 // ExitCode is the process's exit code after err.
 func ExitCode(err error) int {
-	var known *ExitError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*ExitError](err); ok {
 		return known.Code
 	}
 	return ExitUsage

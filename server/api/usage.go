@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -80,9 +81,9 @@ func (s *Service) scanUsage(ctx context.Context, q *diagnosis.UsageRequest, prog
 
 // prefixEnd returns the end of the range of all keys with a prefix.
 func prefixEnd(prefix []byte) []byte {
-	for i := len(prefix) - 1; i >= 0; i-- {
-		if prefix[i] < 0xff {
-			return append(bytes.Clone(prefix[:i]), prefix[i]+1)
+	for i, p := range slices.Backward(prefix) {
+		if p < 0xff {
+			return append(bytes.Clone(prefix[:i]), p+1)
 		}
 	}
 	return []byte{0}

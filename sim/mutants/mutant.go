@@ -82,7 +82,7 @@ func choose(all []mutant, only string) (list []mutant, err error) {
 	if only == "" {
 		return all, nil
 	}
-	for _, name := range strings.Split(only, ",") {
+	for name := range strings.SplitSeq(only, ",") {
 		before := len(list)
 		for i := range all {
 			if m := &all[i]; m.id == name || m.number() == name {

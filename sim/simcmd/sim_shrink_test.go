@@ -60,7 +60,7 @@ func TestSimShrink(t *testing.T) {
 		t.Fatal(err)
 	}
 	var actions int
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		if strings.HasPrefix(line, "at ") {
 			actions++
 		}

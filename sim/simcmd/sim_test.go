@@ -129,7 +129,7 @@ func TestSimSeeds(t *testing.T) {
 		t.Fatal(err)
 	}
 	seen := map[uint64]bool{}
-	for _, line := range strings.Split(strings.TrimSpace(out), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(out), "\n") {
 		var row simJSON
 		if err := json.Unmarshal([]byte(line), &row); err != nil || row.Verdict != "passed" || len(row.Hash) != 16 {
 			t.Errorf("%v: %s", err, line)

@@ -9,7 +9,7 @@ import (
 // with a digit has that lease.
 func parseHistory(text string) (h history) {
 	versions := map[string]int64{}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		key, value, put := strings.Cut(strings.TrimPrefix(word, "-"), "=")
 		c := change{revision: h.revision() + 1, key: key, value: value}
 		if put {

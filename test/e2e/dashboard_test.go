@@ -98,7 +98,7 @@ func scrape(t *testing.T, m *proc.Member) map[string][]sample {
 
 // selects reports whether the query selects a sample.
 func (q query) selects(s sample) bool {
-	for _, want := range strings.Fields(q.labels) {
+	for want := range strings.FieldsSeq(q.labels) {
 		if !slices.ContainsFunc(s.labels, func(l string) bool {
 			return l == want || !strings.Contains(want, "=") && strings.HasPrefix(l, want+"=")
 		}) {

@@ -129,8 +129,7 @@ func (s *script) output(endpoints []string, command, input string) string {
 	cmd.Stdin = strings.NewReader(input)
 	text, err := cmd.CombinedOutput()
 	out := s.names.apply(withoutClientLog(string(text)))
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return fmt.Sprintf("%sexit %d\n", out, exit.ExitCode())
 	}
 	if err != nil {

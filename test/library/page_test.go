@@ -52,7 +52,7 @@ func TestPageNamesEveryPackage(t *testing.T) {
 	out, err := cmd.Output()
 	must(t, err)
 	page := readPage(t, "docs/reference/library.md")
-	for _, importPath := range strings.Fields(string(out)) {
+	for importPath := range strings.FieldsSeq(string(out)) {
 		name := strings.TrimPrefix(importPath, "github.com/holdfast-db/holdfast/")
 		if !strings.Contains(importPath+"/", "/internal/") && !namesPackage(page, name) {
 			t.Errorf("docs/reference/library.md doesn't mention package %s", name)

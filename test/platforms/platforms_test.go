@@ -22,7 +22,7 @@ func TestPlatforms(t *testing.T) {
 		t.Skip("run by make platforms")
 	}
 	native := newBuild(t, "linux/amd64")
-	for _, target := range strings.Fields(*targets) {
+	for target := range strings.FieldsSeq(*targets) {
 		t.Run(strings.ReplaceAll(target, "/", "-"), func(t *testing.T) {
 			b := newBuild(t, target)
 			if b.emulator == "" {

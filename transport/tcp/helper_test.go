@@ -155,10 +155,8 @@ func (m *member) counted(event string) int {
 func (m *member) say(to *member, payload string) {
 	m.t.Helper()
 	to.await("frame "+payload, func() bool {
-		for _, p := range to.frames[m.id] {
-			if p == payload {
-				return true
-			}
+		if slices.Contains(to.frames[m.id], payload) {
+			return true
 		}
 		m.Send(to.id, transport.AppendFrame(nil, transport.KindForward, []byte(payload)))
 		return false

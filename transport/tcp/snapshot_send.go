@@ -70,8 +70,7 @@ func (e errFile) Unwrap() error { return e.error }
 
 // permanent reports whether an error would persist on a new connection.
 func permanent(err error) bool {
-	var refusal *transport.Refusal
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*transport.Refusal](err); ok {
 		return refusal.Code != transport.RefusedBusy
 	}
 	return errors.As(err, new(errFile))

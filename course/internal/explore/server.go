@@ -107,8 +107,7 @@ func ask(answer answerer) http.HandlerFunc {
 		}
 		q := &Request{}
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestMax)).Decode(q); err != nil {
-			var long *http.MaxBytesError
-			if errors.As(err, &long) {
+			if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 				http.Error(w, "the request is too long", http.StatusRequestEntityTooLarge)
 				return
 			}

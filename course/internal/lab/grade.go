@@ -211,8 +211,7 @@ func (b *Build) attempt(ctx context.Context, c Check) (Result, error) {
 		judge = b.judgeStageCheck
 	}
 	result, err := judge(ctx, c)
-	var aborted *rebuild.Aborted
-	if errors.As(err, &aborted) {
+	if aborted, ok := errors.AsType[*rebuild.Aborted](err); ok {
 		return b.aborted(c, aborted), nil
 	}
 	return result, err

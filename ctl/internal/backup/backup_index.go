@@ -93,8 +93,7 @@ func (x *backupIndex) decode(text []byte) {
 // dropMissing removes the entries of files that are gone. If such a file was the last of its history, the backups
 // that it continued take that place.
 func (x *backupIndex) dropMissing(names []string) {
-	for i := len(x.Backups) - 1; i >= 0; i-- {
-		gone := x.Backups[i]
+	for i, gone := range slices.Backward(x.Backups) {
 		if slices.Contains(names, gone.Name) {
 			continue
 		}

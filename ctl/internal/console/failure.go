@@ -49,8 +49,7 @@ func alarmed(err error) bool { return is(err, rpctypes.ErrNoSpace) || is(err, rp
 // unanswered reports whether the cluster neither served nor refused a request.
 func unanswered(err error) bool {
 	code := status.Code(err)
-	var known rpctypes.EtcdError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		code = known.Code()
 	}
 	var exit *cli.ExitError

@@ -30,8 +30,8 @@ func Decode(content []byte) (string, error) {
 		return "", err
 	}
 	text := string(decoded)
-	if i := strings.IndexByte(text, 0); i >= 0 {
-		return "", errorAfter(text[:i], "the text has a NUL byte, as in UTF-32 or in UTF-16 without a byte-order mark: save it as UTF-8")
+	if before, _, ok := strings.Cut(text, "\x00"); ok {
+		return "", errorAfter(before, "the text has a NUL byte, as in UTF-32 or in UTF-16 without a byte-order mark: save it as UTF-8")
 	}
 	if i := firstInvalid(text); i >= 0 {
 		return "", errorAfter(text[:i], "the text is not UTF-8 (probably a Windows code page or Latin-1): save it as UTF-8")

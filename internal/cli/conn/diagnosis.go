@@ -142,8 +142,7 @@ func answers(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	var known AnswerError
-	if errors.As(err, &known) {
+	if _, ok := errors.AsType[AnswerError](err); ok {
 		return err
 	}
 	return AnswerError{Err: err}

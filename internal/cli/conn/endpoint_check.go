@@ -136,8 +136,7 @@ func (c *EndpointCheck) Explain(err error) error {
 	case <-c.looked:
 	case <-time.After(explainWithin):
 	}
-	var known *unreachableError
-	if errors.As(context.Cause(c.Context), &known) {
+	if known, ok := errors.AsType[*unreachableError](context.Cause(c.Context)); ok {
 		return cli.ExitWith(cli.ExitUnavailable, known)
 	}
 	c.mu.Lock()

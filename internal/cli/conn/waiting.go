@@ -35,8 +35,7 @@ func (d *Diagnosis) askWaiting(ctx context.Context) error {
 	if !strings.Contains(endpoint, "://") {
 		endpoint = NewProber("", d.Secure).Scheme + endpoint
 	}
-	var answer *UnhealthyError
-	if errors.As(NewProber("/readyz", d.Secure).Ask(ctx, endpoint), &answer) {
+	if answer, ok := errors.AsType[*UnhealthyError](NewProber("/readyz", d.Secure).Ask(ctx, endpoint)); ok {
 		return &WaitingError{address, answer.Reason()}
 	}
 	return nil

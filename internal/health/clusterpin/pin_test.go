@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -77,7 +78,7 @@ func (w *world) pin() *Pin {
 
 // used checks the last endpoint first, and returns "+" for each endpoint that passes and "x" for each other endpoint.
 func used(t *testing.T, p *Pin) (result string) {
-	for i := len(p.Endpoints()) - 1; i >= 0; i-- {
+	for i := range slices.Backward(p.Endpoints()) {
 		time.Sleep(answerEpoch)
 		if p.Check(t.Context(), strconv.Itoa(i)) == nil {
 			result = "+" + result
@@ -140,7 +141,7 @@ func TestSoleEndpointIsFollowedAndLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{state: "A"}
 		p := w.pin()
-		for _, state := range strings.Fields("A ~ A - B B") {
+		for state := range strings.FieldsSeq("A ~ A - B B") {
 			w.set(state)
 			began := time.Now()
 			if err := p.Check(t.Context(), "0"); err != nil || time.Since(began) > 0 {

@@ -3,6 +3,7 @@ package authmodel
 import (
 	"bytes"
 	"fmt"
+	"maps"
 
 	"github.com/holdfast-db/holdfast/member/auth"
 )
@@ -10,9 +11,7 @@ import (
 // copyOf returns a copy of a map.
 func copyOf[V any](from map[string]V) map[string]V {
 	to := map[string]V{}
-	for k, v := range from {
-		to[k] = v
-	}
+	maps.Copy(to, from)
 	return to
 }
 

@@ -29,7 +29,7 @@ func TestCheckListed(t *testing.T) {
 	} {
 		set := &settings.Settings{Config: settings.Config{DiscoverySRV: tt.srv}, PeerURLs: map[string][]string{}}
 		set.Seams.Names = &fakeDNS{hosts: map[string][]string{"b": {"10.0.0.2"}}}
-		for _, u := range strings.Fields(tt.listed) {
+		for u := range strings.FieldsSeq(tt.listed) {
 			set.PeerURLs[u] = []string{u}
 		}
 		var log strings.Builder

@@ -205,8 +205,7 @@ func (c *conn) takeFrame() error {
 	if err == nil {
 		return nil
 	}
-	var bad http2.StreamError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[http2.StreamError](err); ok {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.resetStream(bad.StreamID, bad.Code)

@@ -75,8 +75,7 @@ func serveAll(t *testing.T, frames []byte) {
 	framer.ReadMetaHeaders = hpack.NewDecoder(headerTableBytes, nil)
 	for {
 		if _, err := framer.ReadFrame(); err != nil {
-			var bad http2.ConnectionError
-			if errors.As(err, &bad) {
+			if _, ok := errors.AsType[http2.ConnectionError](err); ok {
 				t.Errorf("the server broke a rule: %v, %v", err, framer.ErrorDetail())
 			}
 			break

@@ -56,7 +56,7 @@ func parseOptions(list string) (options map[string]string, unknown []string, err
 	if list == "" {
 		return options, nil, nil
 	}
-	for _, o := range strings.Split(list, ",") {
+	for o := range strings.SplitSeq(list, ",") {
 		name, value, ok := strings.Cut(o, "=")
 		if !ok || strings.Contains(value, "=") {
 			return nil, nil, fmt.Errorf("%w: %q is not NAME=VALUE", ErrOptions, o)

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"slices"
+
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/auth/authmodel"
 	"github.com/holdfast-db/holdfast/member/state"
@@ -25,8 +27,8 @@ func (m *AuthHistory) Now() *AuthState { return m.past[len(m.past)-1] }
 // At returns the newest state with the given auth revision and enabled flag, or nil if there never was such a
 // state.
 func (m *AuthHistory) At(revision uint64, enabled bool) *AuthState {
-	for i := len(m.past) - 1; i >= 0; i-- {
-		if a := m.past[i]; a.Revision == revision && a.Enabled() == enabled {
+	for _, a := range slices.Backward(m.past) {
+		if a.Revision == revision && a.Enabled() == enabled {
 			return a
 		}
 	}

@@ -118,8 +118,8 @@ func flat(t reflect.Type) bool {
 		return known.(bool)
 	}
 	is := true
-	for i := range t.NumField() {
-		is = is && flat(t.Field(i).Type)
+	for field := range t.Fields() {
+		is = is && flat(field.Type)
 	}
 	flatTypes.Store(t, is)
 	return is

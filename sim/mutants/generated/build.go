@@ -69,7 +69,7 @@ func newImporter(positions *token.FileSet, packages []string) (types.Importer, e
 		return nil, err
 	}
 	exports := map[string]string{}
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		pkg, file, _ := strings.Cut(line, " ")
 		exports[pkg] = file
 	}

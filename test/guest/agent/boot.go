@@ -38,7 +38,7 @@ func Arguments(parts []Part, seed uint64) string {
 
 func parseArguments(text string) (parts []Part, seed uint64) {
 	values := map[string]string{}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		name, value, _ := strings.Cut(word, "=")
 		values[name] = value
 	}

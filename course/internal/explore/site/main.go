@@ -127,9 +127,7 @@ func (s *site) folder(out string) error {
 		return err
 	}
 	files := map[string][]byte{"wasm_exec.js": s.runtime, "simulator.gz": zipped(s.module)}
-	for name, text := range s.page {
-		files[name] = text
-	}
+	maps.Copy(files, s.page)
 	var preload strings.Builder
 	for _, name := range s.scripts() {
 		fmt.Fprintf(&preload, "<link rel=\"modulepreload\" href=%q>\n", name)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"reflect"
+	"slices"
 )
 
 // checkSize applies the handout's limit to the snapshot of the original machine, and to that machine's memory.
@@ -25,8 +26,7 @@ func (w *world) checkSize(e *entry, snapshotBytes int) {
 // recentEntries counts the requests whose time is at most forgetAfter before the time of the newest request.
 func (w *world) recentEntries() (count int) {
 	var since int64
-	for i := len(w.log) - 1; i >= 0; i-- {
-		e := w.log[i]
+	for _, e := range slices.Backward(w.log) {
 		if e.request == nil {
 			continue
 		}
@@ -76,8 +76,8 @@ func (r reachable) count(v reflect.Value) (n int) {
 	case reflect.Pointer, reflect.Interface:
 		n = r.count(v.Elem())
 	case reflect.Struct:
-		for i := range v.NumField() {
-			n += r.count(v.Field(i))
+		for _, field := range v.Fields() {
+			n += r.count(field)
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {

@@ -172,7 +172,7 @@ func readChecks() []Check {
 // scripts returns a function that reads the named scripts.
 func scripts(names string) func() []Check {
 	return func() (checks []Check) {
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			checks = append(checks, script(name, 20))
 		}
 		return checks
@@ -201,7 +201,7 @@ func longFigure8() Check {
 
 func random(name, about, faults, settings string) []Check {
 	o := harness.Options{Faults: strings.Fields(faults), Set: map[string]string{}}
-	for _, setting := range strings.Fields(variety + settings) {
+	for setting := range strings.FieldsSeq(variety + settings) {
 		key, value, _ := strings.Cut(setting, "=")
 		o.Set[key] = value
 	}

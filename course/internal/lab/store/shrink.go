@@ -25,7 +25,7 @@ func (c *checker) shrink() {
 				s.attempt(slices.Delete(slices.Clone(s.script), i, i+n))
 			}
 		}
-		for i := len(s.script) - 1; i >= 0; i-- {
+		for i := range slices.Backward(s.script) {
 			for i < len(s.script) && s.simplify(i) {
 			}
 		}

@@ -16,7 +16,7 @@ func TestEnvRefusals(t *testing.T) {
 		"mac/DYLD_X", "cluster/etcdctl/endpoints", "application/x")
 	must(c.Put(t.Context(), "nul/x", "a\x00b"))
 	must(c.Put(t.Context(), "large/x", strings.Repeat("x", 1<<20)))
-	for _, name := range strings.Fields("a b c d e f g") {
+	for name := range strings.FieldsSeq("a b c d e f g") {
 		must(c.Put(t.Context(), "huge/"+name, strings.Repeat("x", 1<<20)))
 	}
 	for prefixes, want := range map[string]string{
