@@ -16,4 +16,7 @@ var differences = []difference{{
 }, {
 	`/(terminal.*|job-control)/holdfast status --watch`, `^out MEMBER was paused .*`, `^out MEMBER was paused .*`,
 	"A pause appears only on a busy machine, with any binary.",
+}, {
+	`holdfast snapshot restore `, `never compacted`, `compacted at N`,
+	"The release kept the snapshot's revision, so revisions repeated, and a watcher missed writes without an error.",
 }}
