@@ -70,6 +70,8 @@ type HardState struct {
 // Member describes one member of a Configuration.
 type Member struct {
 	ID NodeID
+	// Incarnation identifies the member's disk, for an extension. It is 0 until a configuration entry records it.
+	Incarnation Incarnation
 	// Voter is true if the member votes in this configuration or, if the configuration is joint, in
 	// its new half (C-new).
 	Voter bool
@@ -83,11 +85,6 @@ type Member struct {
 	Joining bool
 	// Address is opaque to raft: the member's peer URLs, comma-separated.
 	Address string
-
-	// Extensions:
-
-	// Incarnation identifies the member's disk. It is 0 until a configuration entry records it.
-	Incarnation Incarnation
 }
 
 // Learner reports whether the member receives the log but does not count toward any quorum.

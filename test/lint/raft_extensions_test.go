@@ -59,7 +59,8 @@ func (p *raftPackage) fileAt(pos token.Pos) string {
 	return filepath.Base(p.positions.File(pos).Name())
 }
 
-// extensionNames returns the declarations of the files ext_*.go, and the fields and constants after a comment "Extensions:".
+// extensionNames returns the declarations of the files ext_*.go, the fields and constants after a comment "Extensions:",
+// and the fields whose types are declared in those ways.
 func (p *raftPackage) extensionNames() map[types.Object]bool {
 	names := map[types.Object]bool{}
 	for _, file := range p.files {
@@ -72,6 +73,12 @@ func (p *raftPackage) extensionNames() map[types.Object]bool {
 				}
 				return true
 			})
+		}
+	}
+	for _, object := range p.info.Defs {
+		if field, ok := object.(*types.Var); ok && field.IsField() {
+			named, ok := field.Type().(*types.Named)
+			names[field] = names[field] || ok && names[named.Obj()]
 		}
 	}
 	return names
