@@ -31,6 +31,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/etcdctl"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/keycmd"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/kvcmd"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/ctl/internal/migrate"
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
@@ -98,7 +99,7 @@ func Main(root *cobra.Command) {
 	if err := cmdline.Execute(root, os.Args[1:]); err != nil {
 		stderr := logpipe.New(cli.Escaped(os.Stderr), nil) // the process must exit even if the pipe is not read
 		if !errors.Is(err, cli.ErrSilent) {
-			fmt.Fprintln(stderr, "holdfast:", err)
+			fmt.Fprintln(stderr, "holdfast:", safeguard.WithContext(called(root), err.Error()))
 		}
 		stderr.Flush()
 		os.Exit(cli.ExitCode(err))
@@ -106,4 +107,17 @@ func Main(root *cobra.Command) {
 	if root.Flags().Changed("version") {
 		serve.NameRelease(root)
 	}
+}
+
+// called returns the command at or below cmd that has run, or nil.
+func called(cmd *cobra.Command) *cobra.Command {
+	if cmd.CalledAs() != "" {
+		return cmd
+	}
+	for _, sub := range cmd.Commands() {
+		if found := called(sub); found != nil {
+			return found
+		}
+	}
+	return nil
 }

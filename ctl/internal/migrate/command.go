@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/backup"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -50,6 +51,8 @@ type step struct {
 	flags        conn.ClientFlags
 	allowMissing bool
 
+	contextFlags string // for the command lines of other steps
+
 	config   clientv3.Config
 	journal  *journal
 	stderr   io.Writer
@@ -73,6 +76,7 @@ func (s *step) bind(cmd *cobra.Command, do func(context.Context) (outcome, error
 			return err
 		}
 		s.stderr = cmd.ErrOrStderr()
+		s.contextFlags = safeguard.ContextFlags(cmd)
 		if s.config, err = s.flags.Config(cmd.Context()); err != nil {
 			return err
 		}
@@ -114,7 +118,7 @@ func (s *step) addWarning(format string, args ...any) {
 
 // command returns the command line of another step.
 func (s *step) command(name string) string {
-	return "holdfast migrate " + name + " " + cli.Quoted(s.journal.dir)
+	return "holdfast migrate " + name + " " + cli.Quoted(s.journal.dir) + s.contextFlags
 }
 
 // report is the JSON output of a step.

@@ -48,7 +48,7 @@ func nextCommand(address string, unused bool) string {
 	} else if unused {
 		command = "put greeting hello"
 	}
-	if address != defaultClientURL || conn.FromEnv("ENDPOINTS") != "" {
+	if address != defaultClientURL || conn.FromEnv("ENDPOINTS") != "" || os.Getenv("HOLDFAST_CONTEXT") != "" {
 		command += " --endpoints " + cli.Quoted(address)
 	}
 	return fmt.Sprintf("In another terminal, try%s:\n  %s %s", certificates, program(), command)

@@ -48,6 +48,17 @@ func (c *contextFlag) Set(path string) error {
 	return nil
 }
 
+// Of returns the connection flags of cmd, or nil if cmd is nil or has none.
+func Of(cmd *cobra.Command) *Flags {
+	if cmd == nil || cmd.Flags().Lookup("context") == nil {
+		return nil
+	}
+	if flag, ok := cmd.Flags().Lookup("context").Value.(*contextFlag); ok {
+		return flag.flags
+	}
+	return nil
+}
+
 func (f *Flags) bindContext(cmd *cobra.Command) {
 	flag := &contextFlag{flags: f}
 	cmd.Flags().Var(flag, "context", "YAML file with a cluster's endpoints, certificates and user; other flags override the file ($HOLDFAST_CONTEXT)")

@@ -102,7 +102,7 @@ func (d *doctor) reportDoubts() {
 				"correct the files before the member's next start, unless the other side trusts other CAs than this member, or connects through a proxy")
 		}
 	}
-	if own := d.flags.TLS; refused && own.System { // see borrowTLS
+	if own := d.flags.TLS; refused && own.System { // see status.MemberFlags
 		d.add(levelNotice, "certificate", fmt.Sprintf("doctor connected with the member's own files: the CAs in %s, and the certificate %s", own.CACert, cmp.Or(own.Cert, "(none)")),
 			"a fault of these files also fails that connection; pass --cacert, --cert and --key to connect with other files")
 	}

@@ -8,19 +8,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/admin/status"
-	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/server"
-	"github.com/holdfast-db/holdfast/server/options"
 )
 
 const doctorHelp = `Diagnose this machine, a member's settings and the member's cluster. The checks cover invalid
@@ -32,8 +29,8 @@ next step. The command also shows how much each member writes to its disk per da
 
 Run the command on the member's machine as the member's user, whether or not the member is
 running. It reads the settings from --config-file, ETCD_* variables and the flags after "--",
-and connects with the member's certificates unless --endpoints is given. To measure fsync
-latency, it writes a small temporary file in the WAL directory. Without any member settings
+and connects with the member's certificates unless --endpoints or --context is given. To measure
+fsync latency, it writes a small temporary file in the WAL directory. Without any member settings
 and without ./default.etcd, as on a workstation, the command examines no settings or disk.
 
 At a terminal, or with --links, standard error gets the round trip and the resets of each link
@@ -61,7 +58,7 @@ const (
 
 // NewCommand returns the command doctor.
 func NewCommand() *cobra.Command {
-	var f MemberFlags
+	var f status.MemberFlags
 	cmd := &cobra.Command{
 		Use:   "doctor [flags] [-- MEMBER FLAGS]",
 		Short: "Diagnose a member's machine, settings and cluster",
@@ -90,35 +87,6 @@ func NewCommand() *cobra.Command {
 		return d.finish()
 	})
 	return cmd
-}
-
-// MemberFlags are the flags of commands about a member's own settings and its cluster.
-type MemberFlags struct {
-	conn.ClientFlags
-	configFile string
-}
-
-// Bind adds the flags to cmd.
-func (f *MemberFlags) Bind(cmd *cobra.Command) {
-	f.ClientFlags.Bind(cmd)
-	cmd.Flags().StringVar(&f.configFile, "config-file", "", "read the member's settings from this YAML or JSON file, as serve does")
-}
-
-// Settings reads the member's settings as the member does; args are its flags. The settings supply the endpoints and
-// the certificates, if nothing else does.
-func (f *MemberFlags) Settings(cmd *cobra.Command, args []string) (*options.Set, error) {
-	if f.configFile != "" {
-		args = append([]string{"--config-file", f.configFile}, args...)
-	}
-	set := options.New()
-	if err := set.Parse(args, os.Environ()); err != nil {
-		return nil, cli.ExitWith(cli.ExitConfig, err)
-	}
-	if f.Context == "" && !cmd.Flags().Changed("endpoints") && !cmd.Flags().Changed("discovery-srv") && conn.FromEnv("ENDPOINTS") == "" {
-		f.Endpoints, f.FromDNS.Domain = set.Config.AdvertiseClientURLs, ""
-		borrowTLS(&f.TLS, set.Config.ClientTLS, set.Config.PeerTLS)
-	}
-	return set, nil
 }
 
 // doctor makes the checks and prints their findings, as text without waiting for the last check.
@@ -231,18 +199,4 @@ func (d *doctor) dataDir() string { return cmp.Or(d.config.DataDir, d.config.Nam
 // urlsOf splits a list, without empty ones.
 func urlsOf(list string) []string {
 	return slices.DeleteFunc(strings.Split(list, ","), func(u string) bool { return u == "" })
-}
-
-// borrowTLS uses the files of a member on this machine, as far as they can be read and no flag says otherwise.
-func borrowTLS(f *conn.TLSFlags, clients, peers server.TLS) {
-	if cas, _ := tlsfiles.ReadCertificates(clients.TrustedCAFile); len(cas) > 0 && f.CACert == "" {
-		f.CACert, f.System = clients.TrustedCAFile, true
-	}
-	own := [2]string{peers.CertFile, peers.KeyFile} // the one that is made for clients, too
-	if peers.ClientCertFile != "" {
-		own = [2]string{peers.ClientCertFile, peers.ClientKeyFile}
-	}
-	if _, err := tlsfiles.New(tlsfiles.Files{Cert: own[0], Key: own[1]}, tlsfiles.Options{}); err == nil && f.Cert == "" && f.Key == "" {
-		f.Cert, f.Key = own[0], own[1]
-	}
 }

@@ -18,7 +18,7 @@ type Report struct {
 }
 
 // Examine runs all checks of "holdfast doctor", and prints nothing. set is the result of f.Settings.
-func Examine(ctx context.Context, f *MemberFlags, set *options.Set) Report {
+func Examine(ctx context.Context, f *status.MemberFlags, set *options.Set) Report {
 	findings := &bytes.Buffer{}
 	d := &doctor{flags: &f.ClientFlags, config: set.Config, defaults: hasDefaults(set), out: &cli.Printer{W: findings}, notes: findings, showLinks: true}
 	d.examine(ctx)

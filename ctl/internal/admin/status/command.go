@@ -44,11 +44,14 @@ near its connection limit. A note lists the members' --leader-priority only at a
 The command needs no quorum. If no member can list the others, or login is impossible, the
 table shows only the given endpoints, so pass all of them.
 
+On a member's machine, --config-file takes the endpoints and the certificates from the member's
+settings, unless --endpoints or --context is given.
+
 --watch refreshes the table every two seconds, or at the given interval (--watch=10s).`
 
 // NewCommand returns the command status.
 func NewCommand() *cobra.Command {
-	var f conn.ClientFlags
+	var f MemberFlags
 	var every time.Duration
 	var wide bool
 	cmd := &cobra.Command{
@@ -69,12 +72,15 @@ func NewCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := f.useConfigFile(cmd); err != nil {
+			return err
+		}
 		f.KeepAllEndpoints()
 		config, err := f.Config(cmd.Context())
 		if err != nil {
 			return err
 		}
-		view := &statusView{cmd: cmd, flags: &f, config: config, out: out, notes: NotesWriter(out, cmd.ErrOrStderr()), color: cli.WantColor(out.W)}
+		view := &statusView{cmd: cmd, flags: &f.ClientFlags, config: config, out: out, notes: NotesWriter(out, cmd.ErrOrStderr()), color: cli.WantColor(out.W)}
 		if !wide {
 			view.screen = out.W
 		}

@@ -26,7 +26,7 @@ func WithConnection(cmd *cobra.Command, f *conn.Flags, next string, further ...s
 	for _, command := range slices.Concat(advisedCommands, further) {
 		next = strings.ReplaceAll(next, "holdfast "+command, safeguard.CommandLine(cmd, f, command, nil, nil))
 	}
-	return next
+	return safeguard.WithContext(cmd, next)
 }
 
 // RefusalWithConnection is WithConnection for the text of an error, which may be nil.

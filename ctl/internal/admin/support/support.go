@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/admin/doctor"
+	"github.com/holdfast-db/holdfast/ctl/internal/admin/status"
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -37,7 +38,7 @@ The logs are the files named by --log-outputs and --log; "--log -" reads standar
 
 // NewCommand returns the command support.
 func NewCommand() *cobra.Command {
-	var f doctor.MemberFlags
+	var f status.MemberFlags
 	var logs []string
 	file := ""
 	cmd := &cobra.Command{
