@@ -40,31 +40,21 @@ import (
 )
 
 const rootHelp = `Holdfast is a replicated key-value store that every etcd v3 client can use.
-
 Without a command, holdfast runs a server, which accepts etcd's flags and ETCD_*
 variables: see "holdfast serve --help".
 
 The manual begins at docs/README.md, in /usr/share/doc/holdfast or in the
 unpacked archive. The paths of pages in messages start from that directory.`
 
-// rootExample ends the help. With the lines after it, the text fits a terminal of 24 lines.
-const rootExample = `  # start a single member on localhost, or a cluster of three; Ctrl-C stops it
+// rootExample ends the help, which has no line to spare.
+const rootExample = `  # start a member on localhost; then, in another terminal, write and read a key
   holdfast
-  holdfast local --nodes 3
-
-  # then, in another terminal, write, read, list and watch keys
   holdfast put /app/greeting hello
-  holdfast get /app/greeting
-  holdfast ls /app/
-  holdfast watch --prefix /app/
-
-  # compare-and-swap: write only if the key still has the mod_revision you read
   holdfast get /app/greeting -o json
+  # compare-and-swap: write only if the key still has the mod_revision you read
   holdfast put /app/greeting hi --if-revision 2
-
-  # see the members, here or in a browser; --endpoints selects another cluster
-  holdfast status
-  holdfast console`
+  # see the members; --context or --endpoints selects another cluster
+  holdfast status`
 
 // NewCommand returns the root command, with the operators' commands followed by more. A command's GroupID is its
 // heading in the help.

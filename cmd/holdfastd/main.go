@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl"
 )
 
-const help = `holdfastd is holdfast without the commands for simulation, testing and benchmarks.
+const help = `holdfastd is holdfast without the commands for simulation, tests and benchmarks.
 All other commands are the same: type "holdfastd" where a text says "holdfast".
 
 `

@@ -68,7 +68,11 @@ func subcommandsOf(help string) [][]string {
 
 // manualOf makes a page of a command's help, and one of each command below it.
 func manualOf(binary string, path []string, short string) ([]file, error) {
-	output, err := ask(binary, append(path, "--help")...)
+	question := append(path, "--help")
+	if len(path) == 0 {
+		question = []string{"help", "all"} // --help lists only the daily commands
+	}
+	output, err := ask(binary, question...)
 	if err != nil {
 		return nil, err
 	}

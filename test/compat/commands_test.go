@@ -53,7 +53,11 @@ func TestCommandsAndFlagsStay(t *testing.T) {
 	visit = func(command ...string) {
 		path := strings.Join(append([]string{"holdfast"}, command...), " ")
 		offered = append(offered, path)
-		help := run(t, nil, append(command, "--help")...)
+		question := append(command, "--help")
+		if len(command) == 0 {
+			question = []string{"help", "all"} // --help lists only the daily commands
+		}
+		help := run(t, nil, question...)
 		for _, m := range flagLine.FindAllStringSubmatch(section(help, "Flags:", "\nUse \""), -1) {
 			offered = append(offered, strings.TrimSpace(path+" --"+m[2]+" "+m[3]))
 			if m[1] != "" {

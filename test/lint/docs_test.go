@@ -24,7 +24,7 @@ var (
 var documents = []string{
 	"README.md", "CONTRIBUTING.md", "DESIGN.md", "SECURITY.md", "docs/lab/benchmarks.md", "docs/reference/log-format.md",
 	"docs/install.md", "docs/members.md", "docs/monitoring.md", "docs/faq.md", "docs/glossary.md", "docs/data-model.md", "docs/cluster.md",
-	"docs/operate.md", "docs/tls.md", "docs/capacity.md", "docs/backup.md", "docs/upgrade.md", "docs/recovery.md",
+	"docs/operate.md", "docs/contexts.md", "docs/tls.md", "docs/capacity.md", "docs/backup.md", "docs/upgrade.md", "docs/recovery.md",
 	"docs/README.md", "docs/tutorial.md", "docs/troubleshooting.md", "docs/reference/log-messages.md", "docs/guarantees.md", "docs/from-etcd.md",
 	"docs/reference/disk-faults.md", "docs/reference/procedures.md", "docs/reference/platforms.md", "docs/kubeadm.md",
 	"docs/reference/recovery-rules.md", "docs/reference/backups.md", "docs/reference/releases.md", "docs/reference/etcd-data.md",

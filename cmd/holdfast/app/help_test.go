@@ -17,7 +17,7 @@ import (
 )
 
 func TestHelpIsGrouped(t *testing.T) {
-	help := answer(t, "--help")
+	help := answer(t, "help all")
 	for heading, first := range map[string]string{
 		"Server": "serve", "Keys": "put", "Cluster": "status", "Backup and recovery": "backup", "Simulation and testing": "sim", "Benchmarks": "bench",
 	} {
@@ -49,16 +49,30 @@ func TestHelpBeginsWithUsageAndEndsWithExitCodes(t *testing.T) {
 	})
 }
 
+func TestHelpHasTheDailyCommandsInFiftyLines(t *testing.T) {
+	for _, width := range []int{0, 80} {
+		help := cmdline.HelpText(newRoot(), width)
+		if lines := strings.Count(help, "\n") + 1; lines > 50 {
+			t.Errorf("%d lines at width %d:\n%s", lines, width, help)
+		}
+		for name := range strings.FieldsSeq("serve put get status member backup sim explore bench") {
+			if !strings.Contains(help, "\n  "+name+" ") {
+				t.Errorf("%s is not listed:\n%s", name, help)
+			}
+		}
+	}
+}
+
 func TestLastScreenShowsWhatToType(t *testing.T) {
 	root := newRoot()
 	lines := strings.Split(cmdline.HelpText(root, 80), "\n")
 	screen := strings.Join(lines[len(lines)-23:], "\n") // the prompt takes the 24th line
-	for _, want := range []string{"Examples:\n", "\n  holdfast\n", "holdfast put ", "compare-and-swap", "--if-revision", "COMMAND --help", "holdfast help exit-codes"} {
+	for _, want := range []string{"Examples:\n", "\n  holdfast\n", "holdfast put ", "compare-and-swap", "--if-revision", "COMMAND --help", "holdfast help all"} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("the last screen lacks %q:\n%s", want, screen)
 		}
 	}
-	help := answer(t, "--help")
+	help := answer(t, "help all")
 	for _, cmd := range root.Commands() {
 		if !cmd.Hidden && !strings.Contains(help, "\n  "+cmd.Name()+" ") {
 			t.Errorf("%s is not listed", cmd.Name())
@@ -82,7 +96,7 @@ func TestConnectionFlagsStandApart(t *testing.T) {
 				isShared := namesake != nil && namesake.Usage == f.Usage
 				row := regexp.MustCompile(`(?m)^  (-\w, |    )--` + f.Name + `( |\[|$)`)
 				switch {
-				case f.Hidden || cmd.DisableFlagParsing:
+				case f.Hidden || cmd.DisableFlagParsing || !cmd.HasParent(): // "help all" has the root's flags
 				case isShared && (row.MatchString(own) || !strings.Contains(connection, "--"+f.Name) || !strings.Contains(topic, f.Usage)):
 					t.Errorf("%s, %d columns: --%s is not among the connection flags", cmd.CommandPath(), width, f.Name)
 				case !isShared && !row.MatchString(own):

@@ -28,7 +28,8 @@ func TestReference(t *testing.T) {
 const commandsIntroduction = `# Command reference
 
 Without a command, ~holdfast~ runs [~holdfast serve~](#holdfast-serve); [configuration.md](configuration.md) lists the
-server's settings. ~holdfast COMMAND --help~ prints the same text as this page, and ~holdfast completion SHELL~ prints a
+server's settings. ~holdfast --help~ lists the daily commands, and ~holdfast help all~ every command.
+~holdfast COMMAND --help~ prints the same text as this page, and ~holdfast completion SHELL~ prints a
 completion script for bash, zsh, fish or powershell. A flag that many commands share is described once, and linked from the others.
 
 At a terminal, the help is wrapped to the terminal's width, and only names the [connection flags](#connection-flags), which

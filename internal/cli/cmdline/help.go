@@ -48,7 +48,7 @@ func printHelp(cmd *cobra.Command, _ []string) {
 func HelpText(cmd *cobra.Command, width int) string {
 	describeBuiltInFlags(cmd)
 	if !cmd.HasParent() {
-		return fit(rootHelp(cmd), width)
+		return fit(dailyHelp(cmd), width)
 	}
 	return fit(commandHelp(cmd, width > 0), width)
 }
@@ -61,16 +61,6 @@ func describeBuiltInFlags(cmd *cobra.Command) {
 	if f := cmd.Flags().Lookup("version"); f != nil && !cmd.HasParent() {
 		f.Usage = "print the etcd version that Holdfast is compatible with"
 	}
-}
-
-// rootHelp ends with the examples, because only the last screen of the long list of commands stays visible.
-func rootHelp(root *cobra.Command) string {
-	examples := "Examples:\n" + root.Example
-	usage, details, _ := strings.Cut(strings.Replace(root.UsageString(), examples+"\n\n", "", 1), "\n\n")
-	details, _, _ = strings.Cut(details, "\n\nUse \"")
-	more := fmt.Sprintf(`Use "%[1]s COMMAND --help" for a command's flags and examples.
-Use "%[1]s help exit-codes" for the exit codes.`, root.Name())
-	return strings.Join([]string{usage, root.Long, details, examples, more}, "\n\n")
 }
 
 // commandHelp begins with the usage line, and ends with the command's own flags, the connection flags and the exit

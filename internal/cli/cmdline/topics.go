@@ -39,7 +39,7 @@ certificates and the user. See docs/contexts.md.`
 // newHelp returns the command "help", which also has the topics that are not commands.
 func newHelp() *cobra.Command {
 	return &cobra.Command{
-		Use:               "help [COMMAND | exit-codes | connection]",
+		Use:               "help [COMMAND | all | exit-codes | connection]",
 		Short:             "Explain a command, the exit codes or the connection flags",
 		Run:               runHelp,
 		ValidArgsFunction: completeHelp,
@@ -50,6 +50,8 @@ func runHelp(help *cobra.Command, args []string) {
 	root, out := help.Root(), help.OutOrStdout()
 	cmd, _, err := root.Find(args)
 	switch topic := strings.Join(args, " "); {
+	case topic == "all":
+		fmt.Fprintln(out, fit(fullHelp(root), terminalWidth(out)))
 	case topic == "exit-codes":
 		fmt.Fprintln(out, fit(exitCodes, terminalWidth(out)))
 	case topic == "connection":
@@ -75,7 +77,7 @@ func completeHelp(help *cobra.Command, args []string, begun string) (offers []st
 		}
 	}
 	if len(args) == 0 {
-		offers = append(offers, "exit-codes\tThe meaning of each exit code", "connection\tThe flags that select a cluster")
+		offers = append(offers, "all\tThe list of all commands", "exit-codes\tThe meaning of each exit code", "connection\tThe flags that select a cluster")
 	}
 	return slices.DeleteFunc(offers, func(offer string) bool { return !strings.HasPrefix(offer, begun) }), cobra.ShellCompDirectiveNoFileComp
 }

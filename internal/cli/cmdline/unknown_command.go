@@ -70,7 +70,7 @@ func commandAdvice(cmd *cobra.Command, words []string) string {
 // similarCommands proposes the top-level commands that word may be a misspelling of.
 func similarCommands(root *cobra.Command, word string) string {
 	root.SuggestionsMinimumDistance = min(2, len(word)/2) // two edits turn any short word into "kv" or "du"
-	advice := fmt.Sprintf(`"%s --help" lists the commands`, root.Name())
+	advice := fmt.Sprintf(`"%s help all" lists the commands`, root.Name())
 	if names := root.SuggestionsFor(word); len(names) > 0 {
 		return fmt.Sprintf("did you mean %s? %s", strings.Join(names, " or "), advice)
 	}
