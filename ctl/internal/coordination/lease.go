@@ -55,6 +55,8 @@ type leaseFlags struct {
 	connection *conn.Flags
 	out        *cli.Printer
 	log        io.Writer
+
+	contextFlags string // for advice
 }
 
 // leaseRow is a lease in JSON. Times are in seconds.
@@ -75,6 +77,7 @@ func (f *leaseFlags) command(use, short string, parse func(string) error, run fu
 	flags.Bind(cmd)
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) (err error) {
 		f.connection, f.log = &flags.Flags, cmd.ErrOrStderr()
+		f.contextFlags = safeguard.ContextFlags(cmd)
 		if f.out, err = cli.NewPrinter(cmd.OutOrStdout(), flags.Output); err != nil {
 			return err
 		}
@@ -190,7 +193,7 @@ func (f *leaseFlags) describeLeases(ctx context.Context, c clientv3.Lease, lease
 		}
 	}
 	if failure != nil {
-		fmt.Fprintf(f.log, "Note: some leases have no details (%v): raise --timeout, or run \"holdfast lease timetolive ID\"\n", failure)
+		fmt.Fprintf(f.log, "Note: some leases have no details (%v): raise --timeout, or run \"holdfast lease timetolive ID%s\"\n", failure, f.contextFlags)
 	}
 	return nil
 }

@@ -126,6 +126,9 @@ func syntaxError(text string, err error) error {
 		before, _, _ := strings.Cut(text, "*"+strings.TrimSuffix(anchor, "' referenced"))
 		return errorAt(1+strings.Count(before, "\n"), "a value begins with *: put the value in single quotes")
 	}
+	if before, _, found := strings.Cut(text, "\u00a0"); found {
+		return errorAt(1+strings.Count(before, "\n"), "the line has a no-break space, as in text from a web page: type an ordinary space")
+	}
 	if _, err := fmt.Sscanf(cause, "line %d:", &line); err == nil {
 		_, cause, _ = strings.Cut(cause, ": ")
 	}

@@ -137,6 +137,7 @@ var wrongContexts = map[string]string{
 	"endpoints: a:1\ncacrt: c\n":                      `line 2: unknown key "cacrt": use one of endpoints, cacert,`,
 	"endpoints: a:1\n\nendpoints: b:1\n":              "line 3: endpoints is already set in line 1",
 	"endpoints: a:1\n---\nendpoints: b:1\n":           "line 3: a second YAML document",
+	"endpoints: a:1\nuser:\u00a0a\nkey: k":            "line 2: the line has a no-break space",
 	"endpoints: []\n":                                 "line 1: endpoints is not a list of addresses",
 	"endpoints:\n  - a:1\n  - b: 1\n":                 "line 3: endpoints is not a list of addresses",
 	"endpoints:\n  -a:1\n  -b:1\n":                    "line 2: endpoints has an empty address, or an address with a space",

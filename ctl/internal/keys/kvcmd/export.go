@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/fileformat"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/importexport"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -79,7 +81,9 @@ func export(ctx context.Context, cmd *cobra.Command, s changeset.Store, o import
 		return err
 	}
 	status.Say(fmt.Sprintf("Exported %s at revision %d.", count(done.Keys, "key"), done.Revision), false)
-	done.PrintNotes(cmd.ErrOrStderr())
+	var notes strings.Builder
+	done.PrintNotes(&notes)
+	fmt.Fprint(cmd.ErrOrStderr(), safeguard.WithContext(cmd, notes.String()))
 	if !w.Importable() {
 		status.Say("The export exceeds the limit of holdfast kv import ("+importexport.Limit+"): to import the keys, export longer prefixes.", true)
 	}
