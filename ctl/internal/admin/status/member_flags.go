@@ -35,9 +35,11 @@ func (f *MemberFlags) Settings(cmd *cobra.Command, args []string) (*options.Set,
 		return nil, cli.ExitWith(cli.ExitConfig, err)
 	}
 	inFlags := cmd.Flags().Changed("endpoints") || cmd.Flags().Changed("discovery-srv")
-	inVariable := conn.FromEnv("ENDPOINTS") != "" && f.configFile == "" // a leftover variable must not override --config-file
+	urls := set.Config.AdvertiseClientURLs
+	inFile := f.configFile != "" && urls != "" && urls != server.DefaultClientURLs
+	inVariable := conn.FromEnv("ENDPOINTS") != "" && !inFile // a leftover variable must not override the member's own URLs
 	if f.Context == "" && !inFlags && !inVariable {
-		f.Endpoints, f.FromDNS.Domain = set.Config.AdvertiseClientURLs, ""
+		f.Endpoints, f.FromDNS.Domain = urls, ""
 		borrowTLS(&f.TLS, set.Config.ClientTLS, set.Config.PeerTLS)
 	}
 	return set, nil
