@@ -6,6 +6,7 @@
 //	kv            kv history, diff, rollback, export, import, cp, mv
 //	console       console
 //	coordination  lock, elect, register, lease
+//	setup         init, bootstrap, admit
 //	admin         status, health, member, move-leader, alarm, doctor, support, cert
 //	diagnose      top, du
 //	access        user, role, auth
@@ -34,6 +35,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/ctl/internal/migrate"
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
+	"github.com/holdfast-db/holdfast/ctl/internal/setup"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/cmdline"
@@ -73,7 +75,7 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 		cmdline.Group("Server", serve.Commands()...),
 		cmdline.Group("Keys", append(keycmd.Commands(), kvcmd.NewCommand(), console.NewCommand())...),
 		cmdline.Group("Coordination", coordination.Commands()...),
-		cmdline.Group("Cluster", slices.Concat(admin.ClusterCommands(), diagnose.Commands(), etcdctl.Commands())...),
+		cmdline.Group("Cluster", slices.Concat(admin.ClusterCommands(), setup.Commands(), diagnose.Commands(), etcdctl.Commands())...),
 		cmdline.Group("Access control", access.Commands()...),
 		cmdline.Group("Backup and recovery", append(backup.Commands(), migrate.NewCommand())...),
 		more,

@@ -47,6 +47,8 @@ type ImportOptions struct {
 	Progress io.Writer
 	// Point, if not nil, supplies the data. The file name is then the name of the archive.
 	Point *ArchivePoint
+	// CommandLine, if set, is the command that a member names if the import was interrupted.
+	CommandLine string
 }
 
 // command returns the command that Import performs.

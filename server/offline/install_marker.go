@@ -86,6 +86,9 @@ func removeScratch(dir string) error {
 
 // commandLine returns a shell command that performs the installation from any working directory.
 func (in *installation) commandLine() string {
+	if in.options.CommandLine != "" {
+		return in.options.CommandLine
+	}
 	set, preset := in.set, settings.DefaultConfig()
 	words := []string{"holdfast", in.command, shellPath(in.file), "--data-dir=" + shellPath(set.DataDir)}
 	add := func(needed bool, flags string) {

@@ -113,6 +113,8 @@ func TestOutputsAreSynced(t *testing.T) {
 		"cert alice --ca new/tls --user alice",
 		"cert new/tls --renew",
 		"cert new/tls --revoke alice/client.crt",
+		"init new/prod n1=127.0.0.1",
+		"init new/prod --renew --revoke n1",
 		"export a.db --endpoints URL",
 		"snapshot save a.db --endpoints URL",
 		"backup backups/hourly --endpoints URL",

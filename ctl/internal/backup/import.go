@@ -60,10 +60,8 @@ so that the clients restart their watches and reload their caches.`,
 			return f.rehearse(cmd, cfg, file, p)
 		}
 		dir := cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name))
-		end := createAsOwner(file, dir, cfg.WALDir)
-		got, err := offline.Import(cfg, file, f.options)
-		end()
-		if err = errors.Join(err, keepOwner(dir, cfg.WALDir)); err != nil {
+		got, err := ImportAsOwner(cfg, file, f.options)
+		if err != nil {
 			return f.explainDirectory(cmd, file, false, importError(err))
 		}
 		f.warnFewerMembers(cmd, got)

@@ -131,3 +131,20 @@ func StartDebianEtcd(t T) string {
 	}
 	return StartForTest(t, Options{Binary: binary, Members: 1}).Endpoints()[0]
 }
+
+// UnusedPorts returns the first of count consecutive loopback ports that belong to this process and have no listener.
+func UnusedPorts(t T, count int) int {
+	t.Helper()
+	for first, found := 0, 0; ; {
+		port, err := FreePort()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if port != first+found {
+			first, found = port, 0
+		}
+		if found++; found == count {
+			return first
+		}
+	}
+}

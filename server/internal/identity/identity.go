@@ -161,8 +161,8 @@ func (f Finder) fromData(fs disk.FS) {
 			"member-id", settings.Hex(id.Member), "cluster-id", settings.Hex(id.Cluster))
 	} else if !f.Settings.Discovers() && (id.Member != f.Settings.Member || id.Cluster != f.Settings.Cluster) {
 		level := slog.LevelWarn
-		if id.Member == f.Settings.Member || f.Settings.InitialCluster == "" {
-			level = slog.LevelInfo // an imported cluster has an id that the flags don't give; a new container has a new address
+		if id.Member == f.Settings.Member || f.Settings.InitialCluster == "" || f.Settings.InitialClusterState == "existing" {
+			level = slog.LevelInfo // the flags don't give the IDs after an import or a join; a new container has a new address
 		}
 		f.Log.Log(context.Background(), level, "using the IDs in the data directory, which differ from the IDs derived from --initial-cluster and --initial-cluster-token",
 			"member-id", settings.Hex(id.Member), "cluster-id", settings.Hex(id.Cluster))

@@ -58,6 +58,7 @@ func Parts() []Part {
 		},
 		packageParts(),
 		restartParts(),
+		[]Part{initPart()},
 	)
 }
 
