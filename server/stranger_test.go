@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -28,6 +30,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
+	"github.com/holdfast-db/holdfast/server/offline"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/peering"
@@ -39,7 +42,8 @@ import (
 type stranger struct {
 	tcp.Handler // nil: a refused stranger gets no frame and no snapshot
 	id          raft.NodeID
-	stored      *peering.StoredKeys // nil: the stranger's Hello has no key, as in release 0.10
+	stored      *peering.StoredKeys // nil: the stranger's Hello has no key
+	certs       TLS                 // a certificate that the port accepts
 	outcomes    chan error
 }
 
@@ -54,9 +58,17 @@ func (s *stranger) OnUnreachable(_ raft.NodeID, err error) {
 	}
 }
 
+func (s *stranger) dialTLS(host string) (*tls.Config, error) {
+	pair, certErr := tls.LoadX509KeyPair(s.certs.CertFile, s.certs.KeyFile)
+	ca, caErr := os.ReadFile(s.certs.TrustedCAFile)
+	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool(), ServerName: host}
+	config.RootCAs.AppendCertsFromPEM(ca)
+	return config, errors.Join(certErr, caErr)
+}
+
 // client returns the stranger's HTTP client for the cluster at url, and that cluster's roster.
 func (s *stranger) client(t *testing.T, url string) (*peerhttp.Client, recovery.Roster) {
-	client := &peerhttp.Client{Settings: &settings.Settings{}, Log: slog.New(slog.DiscardHandler)}
+	client := &peerhttp.Client{Settings: &settings.Settings{}, Log: slog.New(slog.DiscardHandler), DialTLS: s.dialTLS}
 	client.Settings.ElectionMS = 10_000
 	roster, err := client.KnownMembers(within(t, poll.Limit), url)
 	if err != nil && !errors.Is(err, recovery.ErrHasData) {
@@ -83,7 +95,7 @@ func (s *stranger) connect(t *testing.T, to uint64, url string) error {
 		}
 	}
 	s.outcomes = make(chan error, 1)
-	config := tcp.Config{Self: func() transport.Hello { return hello }, Handler: s}
+	config := tcp.Config{Self: func() transport.Hello { return hello }, Handler: s, DialTLS: s.dialTLS}
 	config.Vet = func(transport.Hello) *transport.Refusal { s.OnUnreachable(0, nil); return &transport.Refusal{} }
 	if s.stored != nil {
 		config.Keys = client.Keys
@@ -117,6 +129,7 @@ func (s *stranger) reads(t *testing.T, id uint64, url string) (served []string) 
 // gains lists the kinds of access that member i gives to the stranger.
 func (c *cluster) gains(t *testing.T, s *stranger, i int) []string {
 	id, url := c.members[i].MemberID(), c.configs[i].ListenPeerURLs
+	s.certs = c.configs[i].PeerTLS
 	gained := s.reads(t, id, url)
 	if s.connect(t, id, url) == nil {
 		gained = append(gained, "connection")
@@ -163,6 +176,23 @@ func (c *cluster) keyFile(i int) string {
 
 func cheapLogins(cfg *Config) { cfg.BcryptCost, cfg.StrictReconfigCheck = 4, false }
 
+// withAndWithoutTLS runs a test in parallel with plain peer ports, and with peer ports that verify certificates.
+func withAndWithoutTLS(t *testing.T, test func(t *testing.T, peers func(*Config))) {
+	t.Parallel()
+	certs := newTestCerts(t).issue("peer", "127.0.0.1")
+	for name, peers := range map[string]func(*Config){
+		"plain": func(*Config) {},
+		"TLS": func(cfg *Config) {
+			cfg.PeerTLS, cfg.ListenPeerURLs, cfg.InitialAdvertisePeerURLs = certs, https(cfg.ListenPeerURLs), https(cfg.InitialAdvertisePeerURLs)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, peers)
+		})
+	}
+}
+
 func TestStrangerGetsNothingFromOneMember(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, cheapLogins)
@@ -178,8 +208,11 @@ func TestStrangerGetsNothingFromOneMember(t *testing.T) {
 }
 
 func TestStrangerGetsNothingFromThreeMembers(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, cheapLogins)
+	withAndWithoutTLS(t, testStrangerGetsNothingFromThreeMembers)
+}
+
+func testStrangerGetsNothingFromThreeMembers(t *testing.T, peers func(*Config)) {
+	c := newCluster(t, 3, cheapLogins, peers)
 	if gained := c.gains(t, &stranger{id: 0xbad}, 0); len(gained) != 5 {
 		t.Fatalf("without authentication, the stranger gains only %v", gained)
 	}
@@ -208,18 +241,57 @@ func TestStrangerGetsNothingFromThreeMembers(t *testing.T) {
 	}
 }
 
+func dialNobody(context.Context, string, string) (net.Conn, error) { return nil, errBlocked }
+
+// The third founder can dial no peer, so it must take its first key from a caller.
 func TestClientCertificatesClosePeerPort(t *testing.T) {
 	t.Parallel()
 	certs := newTestCerts(t).issue("server", "127.0.0.1")
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.ClientTLS, cfg.ListenClientURLs, cfg.AdvertiseClientURLs = certs, https(cfg.ListenClientURLs), https(cfg.AdvertiseClientURLs)
+		if cfg.Name == "n3" {
+			cfg.Seams.DialPeer = dialNobody
+		}
 	})
 	c.awaitClosed(t, 0, 1, 2)
 }
 
-func TestLostKeysHeal(t *testing.T) {
+// Kubeadm's clusters have this shape.
+func TestCertificatesAloneNeedNoKey(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, cheapLogins)
+	certs := newTestCerts(t).issue("member", "127.0.0.1")
+	c := newCluster(t, 2, overTLS(certs, certs))
+	if gained := c.gains(t, &stranger{id: 0xbad}, 0); len(gained) != 5 {
+		t.Errorf("a certificate of the peer port gains only %v", gained)
+	}
+}
+
+func TestRestoredMembersStartClosed(t *testing.T) {
+	withAndWithoutTLS(t, testRestoredMembersStartClosed)
+}
+
+func testRestoredMembersStartClosed(t *testing.T, peers func(*Config)) {
+	c := newCluster(t, 3, cheapLogins, peers)
+	backup := fileWith(t, downloadSnapshot(t, c.enableAuth(t)))
+	c.stop()
+	for i := range c.configs {
+		c.configs[i].DataDir = t.TempDir()
+		succeeds(t)(offline.Restore(c.configs[i], backup, offline.ImportOptions{}))
+	}
+	c.start(0)
+	c.awaitClosed(t, 0)
+	c.start(1)
+	c.ready(0)
+	c.ready(1)
+	c.awaitClosed(t, 0, 1)
+	c.startAgain(2)
+	c.awaitClosed(t, 2)
+}
+
+func TestLostKeysHeal(t *testing.T) { withAndWithoutTLS(t, testLostKeysHeal) }
+
+func testLostKeysHeal(t *testing.T, peers func(*Config)) {
+	c := newCluster(t, 3, cheapLogins, peers)
 	c.enableAuth(t)
 	c.awaitClosed(t, 0, 1, 2)
 	for _, harm := range []func() error{
@@ -236,8 +308,11 @@ func TestLostKeysHeal(t *testing.T) {
 
 // No member can start, so each proves its key to a waiting peer. The first member has also lost its keys.
 func TestClosedMembersMendEachOther(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, cheapLogins)
+	withAndWithoutTLS(t, testClosedMembersMendEachOther)
+}
+
+func testClosedMembersMendEachOther(t *testing.T, peers func(*Config)) {
+	c := newCluster(t, 3, cheapLogins, peers)
 	root := c.enableAuth(t)
 	for range 60 {
 		succeeds(t)(root.Put(within(t, poll.Limit), "k", strings.Repeat("v", 500)))
@@ -257,7 +332,7 @@ func TestClosedMembersMendEachOther(t *testing.T) {
 		_, err := c.members[0].peerClient().KnownMembers(within(t, poll.Limit), url)
 		return errors.Is(err, recovery.ErrHasData)
 	})
-	if served := (&stranger{id: 0xbad, stored: &peering.StoredKeys{}}).reads(t, waiting, url); len(served) > 0 {
+	if served := (&stranger{id: 0xbad, stored: &peering.StoredKeys{}, certs: c.configs[2].PeerTLS}).reads(t, waiting, url); len(served) > 0 {
 		t.Errorf("a waiting member serves %v to a stranger", served)
 	}
 	all.Go(func() { c.startAgain(0) })
@@ -292,27 +367,29 @@ func TestMemberThatCannotBeDialedLogsAStepThatWorks(t *testing.T) {
 	c.restart(t)
 }
 
-func TestMemberThatCannotDialClosesWithAPeersKey(t *testing.T) {
-	t.Parallel()
-	var mute atomic.Bool
-	c := newCluster(t, 3, cheapLogins, func(cfg *Config) {
-		name := cfg.Name
-		cfg.Seams.DialPeer = func(ctx context.Context, network, address string) (net.Conn, error) {
-			if name == "n3" && mute.Load() {
-				return nil, errBlocked
-			}
-			return new(net.Dialer).DialContext(ctx, network, address)
+func TestMemberThatCannotDial(t *testing.T) { withAndWithoutTLS(t, testMemberThatCannotDial) }
+
+func testMemberThatCannotDial(t *testing.T, peers func(*Config)) {
+	var log syncBuffer
+	c := newCluster(t, 3, cheapLogins, peers, func(cfg *Config) {
+		if cfg.Name == "n3" {
+			cfg.Logger = NewLogger(&log, slog.LevelInfo)
+			cfg.Seams.DialPeer = dialNobody
 		}
 	})
 	c.enableAuth(t)
 	c.awaitClosed(t, 0, 1, 2)
 	c.halt(2)
-	mute.Store(true)
-	noError(t, os.Remove(c.keyFile(2)))
 	c.startAgain(2)
-	if gained := c.gains(t, &stranger{id: 0xbad}, 2); len(gained) == 0 {
-		t.Fatal("a member that knows no key has closed its port")
-	}
+
+	// With data but without keys, the member can't tell a peer from a stranger.
+	c.stop()
+	noError(t, os.Remove(c.keyFile(2)))
+	c.start(2)
+	c.awaitClosed(t, 2)
+	c.start(0)
+	c.start(1)
+	awaitLog(t, &log, "--peer-admit")
 	var peer peering.StoredKeys
 	_, err := recovery.LoadNote(disk.OS{}, c.keyFile(0), &peer)
 	noError(t, err)

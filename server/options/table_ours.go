@@ -29,7 +29,7 @@ func ourNetworkFlags() []Option {
 			bind: truth(func(c *server.Config) *bool { return &c.PeerRelay })},
 		{Name: "peer-admit",
 			Help: "If clients need a login or a certificate, the peer port admits only known members. Also admit the members with these comma-separated keys; " +
-				"each member logs its key at the start. 'anyone' keeps the port open, for a rollback.",
+				"each member logs its key at the start. 'anyone' keeps the port open.",
 			bind: text(func(c *server.Config) *string { return &c.PeerAdmit })},
 		{Name: "vouch-peer-url",
 			Help: "Assert that this process, at this advertised peer URL, is the only one that runs as this member. Peers then count the process " +

@@ -168,7 +168,7 @@ type Config struct {
 	Rejoin string
 	// PeerRelay lets members that can't dial each other connect through a common neighbor.
 	PeerRelay bool
-	// PeerAdmit has comma-separated public keys of members that no peer can dial, which a closed peer port then admits.
+	// PeerAdmit has comma-separated public keys that a closed peer port admits, for networks in which no dial can reveal them.
 	// The value "anyone" keeps the port open, although clients need a login or a certificate.
 	PeerAdmit string
 	// VouchPeerURL, if set, is one of InitialAdvertisePeerURLs. The operator asserts that no other

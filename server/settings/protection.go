@@ -20,16 +20,20 @@ func (s *Settings) RequiresCertificates() bool {
 	return verifies && secured && len(open) == 0
 }
 
+// OnlyClientsNeedCertificates reports whether the client port requires a certificate, while some peer URL verifies none.
+func (s *Settings) OnlyClientsNeedCertificates() bool {
+	plain := slices.ContainsFunc(s.ListenPeer, func(u *url.URL) bool { return !IsTLS(u) })
+	verified := !plain && (s.PeerTLS.ClientCertAuth || s.PeerTLS.TrustedCAFile != "")
+	return s.RequiresCertificates() && !verified
+}
+
 // admitAnyone is the value of --peer-admit that keeps the peer port open.
 const admitAnyone = "anyone"
 
-// AdmittedPeers returns the keys in --peer-admit. anyone is true if the peer port checks no key, because of that flag or
-// because all its URLs verify certificates.
+// AdmittedPeers returns the keys in --peer-admit. anyone is true if that flag keeps the peer port open.
 func (s *Settings) AdmittedPeers() (keys []string, anyone bool) {
-	plain := slices.ContainsFunc(s.ListenPeer, func(u *url.URL) bool { return !IsTLS(u) })
-	verified := !plain && (s.PeerTLS.ClientCertAuth || s.PeerTLS.TrustedCAFile != "")
 	keys = strings.FieldsFunc(strings.ToLower(s.PeerAdmit), func(r rune) bool { return r == ',' || r == ' ' })
-	return keys, verified || slices.Contains(keys, admitAnyone)
+	return keys, slices.Contains(keys, admitAnyone)
 }
 
 func (s *Settings) checkPeerAdmit() error {

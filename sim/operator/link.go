@@ -34,7 +34,8 @@ func (p *process) openSockets() {
 	}
 	config := peering.Config{Vouched: p.vouched, NoRelay: w.sequence.noRelay, Keys: p.keys}
 	if p.keys != nil {
-		p.keys.Open(p.Config.Cluster, p.Config.Member, p.Replica.Core.Status().Config.Config, p.Forced, p.removed)
+		p.keys.Open(p.Config.Cluster, p.Config.Member, p.HadData, p.Forced, p.removed)
+		p.reviewPort()
 	}
 	p.home, config.Home = p.OpenHome()
 	p.sockets = wire.New(p, p.Replica.Core.Raft(), config, timing)

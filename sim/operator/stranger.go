@@ -78,9 +78,13 @@ func (p *process) reviewKeys() {
 	if p.keys == nil {
 		return
 	}
-	p.keys.Review(p.Replica.Apply.State().Auth().Enabled(), p.published, p.Replica.Core.Status().Config.At.Index)
+	p.reviewPort()
 	p.sockets.ReviewKeys()
 	p.saveKeys()
+}
+
+func (p *process) reviewPort() {
+	p.keys.Review(p.Replica.Apply.State().Auth().Enabled(), p.published, p.Replica.Core.Status().Config.At.Index)
 }
 
 func (p *process) saveKeys() {
@@ -101,20 +105,9 @@ func (p *process) saveKeys() {
 
 func (m *machine) loseKeys() { m.w.must(recovery.DropNote(m.volume.fs, keyFile)) }
 
-// mustBeClosed reports whether the steps of the sequence require p to keep strangers out. A port stays open until its
-// member has met its peers, so only the action "closed" checks a sequence with an absent founder or with discarded keys.
-func (p *process) mustBeClosed() bool {
-	w := p.w
-	discardsKeys := func(st step) bool {
-		return st.verb == "restore" || st.verb == "lose-keys" || st.verb == "revert-wal" && w.wiped
-	}
-	lacksKeys := w.sequence.start == late || w.limits.Refounded || slices.ContainsFunc(w.sequence.steps, discardsKeys)
-	return p.root().Name != "" && !lacksKeys
-}
-
 func (w *world) checkStrangers() {
 	for _, p := range w.running() {
-		if p.mustBeClosed() && p.admitsStranger() {
+		if p.root().Name != "" && p.admitsStranger() {
 			w.fail(intrusion, "%v admits a stranger, or a removed member", p)
 		}
 	}

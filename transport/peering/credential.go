@@ -81,15 +81,26 @@ func (k *Keyring) inspect(conns []*Conn) (strangers []*Conn, card string) {
 	k.openPeers = nil
 	for _, conn := range conns {
 		c := &conn.Credential
-		if !k.stored.Closed && c.peer.Key == "" && k.atListedURL(c) { // the peer was rolled back, so the port must not close
-			k.stored.Pins = slices.DeleteFunc(k.stored.Pins, func(p Pin) bool { return p.Member == c.peer.Member })
-		}
 		k.judge(c)
 		if conn.Duplex && c.trusted() && !c.card.Closed { // only a duplex connection will report the peer's closing
 			k.openPeers = append(k.openPeers, c.peer.Member)
 		}
 	}
 	return slices.DeleteFunc(conns, func(c *Conn) bool { return k.admits(&c.Credential) }), encode(k.card())
+}
+
+// adopt pins the key of a process that an open port accepts as a listed peer, unless that peer has a pin. The process
+// already takes part in Raft, and the closing must not shut it out merely because this member can't dial it.
+func (k *Keyring) adopt(c *Credential) {
+	defer k.lock()()
+	if !k.stored.Closed && !c.exposed && k.lacksKeyOf(c.peer) {
+		k.pin(c.peer)
+	}
+}
+
+// lacksKeyOf reports whether a peer is listed, and has no pin.
+func (k *Keyring) lacksKeyOf(peer Pin) bool {
+	return k.listedURLs(peer.Member) != nil && k.find(peer.Cluster, peer.Member) == nil
 }
 
 // admits reports whether the holder of c may use the port. An exposed connection gives a stranger nothing new while
@@ -100,6 +111,9 @@ func (k *Keyring) admits(c *Credential) bool {
 
 // judge decides whether the holder of c is a member, and then pins the holder's key. If the connection is also trusted,
 // judge keeps the holder's endorsement of this member, and follows the holder in closing the port.
+//
+// judge also keeps the endorsement of a listed peer whose key is unknown, because other members may know that key. In a ring
+// of one-way links, no member could otherwise admit its caller. A stranger's endorsement is worthless, and the peer's next dial replaces it.
 func (k *Keyring) judge(c *Credential) {
 	switch listed := k.atListedURL(c); {
 	case k.void(c.peer.Cluster, c.peer.Member):
@@ -110,7 +124,7 @@ func (k *Keyring) judge(c *Credential) {
 		c.known = true
 		k.pin(c.peer)
 	}
-	if c.trusted() && c.grant != nil {
+	if c.grant != nil && (c.trusted() || k.lacksKeyOf(c.peer)) {
 		k.keep(c)
 	}
 	if c.trusted() && c.card.Closed && (k.protected || !k.serving) {
@@ -178,13 +192,13 @@ func (k *Keyring) keep(c *Credential) {
 // explain returns the reason why the port doesn't admit c, with the step that admits a real member. The reason omits
 // the key of c, which may be a stranger's.
 func (k *Keyring) explain(c *Credential) *transport.Refusal {
-	text := "the peer port admits only members that prove their key; to run release 0.10 beside later releases, start those with --peer-admit=anyone"
+	text := "the peer port admits only members that prove their key"
 	switch {
 	case c.known:
 		text = "the connection began at an open peer port, where a stranger may have forwarded it; the members will connect again"
 	case c.peer.Key != "":
-		text = fmt.Sprintf("member %v doesn't know the key of member %v, which is expected until a peer has dialed that member at its listed URL; "+
-			"if no peer can, take the key from the line 'peer key' in that member's own log, and add it to the other members' comma-separated --peer-admit",
+		text = fmt.Sprintf("member %[1]v doesn't know the key of member %[2]v, which is expected until member %[1]v, or a peer that it knows, has dialed member %[2]v at its listed URL; "+
+			"if the network prevents that, take the key from the line 'peer key' in the log of member %[2]v, and add it to the comma-separated --peer-admit of member %[1]v",
 			k.stored.Self.Member, c.peer.Member)
 	}
 	return &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: text}

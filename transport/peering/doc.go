@@ -49,7 +49,7 @@
 //	  ── Proof: key, signature, grant ──────▶     only now does the Hello have any effect
 //	  ◀───────────────────── Hello or Refusal
 //
-// A member trusts a key as the key of member M, and pins that key, in four cases:
+// A member trusts a key as the key of member M, and pins that key, in five cases:
 //
 //  1. The member has met the key by dialing M at a listed URL. If the URL is M's own, the member also grants M an endorsement,
 //     which is a signature of M's ID, key and URL. M stores its endorsements, and shows them to all its peers.
@@ -60,13 +60,15 @@
 //     settings. An empty disk learns in this way that the port is closed, before the disk holds any data. A response
 //     over a caller's connection introduces no key.
 //  4. The operator has named the key (KeyConfig.Admit), and no removed member is pinned with that key.
+//  5. The port is open, M is listed and has no pin, and the member accepts the key's holder as M. This case lets a
+//     cluster with one-way links enable authentication, and lets a founder that can dial no peer close its port.
 //
 // A closed port gives a stranger nothing, for these reasons:
 //
 //   - No stranger's key is trusted. Cases 1 and 3 begin with a dial of a listed URL, where no stranger responds. Case 2
 //     needs a signature, which a member grants only in case 1. The rest follows by induction on the order of the pins.
-//     An open port pins keys by the same rules, and the closing ends all other connections. The induction assumes that no
-//     stranger has changed the member list while a port was open (see the limits).
+//     The closing ends the connections of all other processes. The induction assumes that no stranger has taken part
+//     in Raft while a port was open (see the limits).
 //   - A stranger can't borrow a member's proof. A signature covers both challenges, so it can't be replayed, and the
 //     signer's role, so it can't be reflected. A member may dial a stranger at a URL that is no longer listed, and the
 //     stranger could forward that connection to the real peer. A signature therefore covers both IDs and the dialed URL,
@@ -85,10 +87,10 @@
 //     pins of unlisted IDs, and their connections end unless a remaining key has endorsed them. No other key changes, so no absent member is stranded.
 //     The exception is a member that a forced start has dropped, whose Hello can stop the forced member ([Keyring.Screen]).
 //
-// A member closes its port once it serves protected clients and has pinned a key of every listed peer. It also follows a
-// trusted peer that has closed its own port, unless the member serves unprotected clients. Release 0.10 has no key, and so keeps the
-// ports open; an open member drops the pin of a peer that shows no key at its listed URL. The decision is stored, and a new
-// member doesn't undo it. Only the end of the protection, a restore of several voters, or KeyConfig.Off opens the port again.
+// A member closes its port as soon as its data or its settings protect its clients ([Keyring.Review]). A member that is
+// still catching up also follows a trusted peer that has closed its own port. The decision is stored. Only the end of the
+// protection, or KeyConfig.Off, opens the port again. An empty disk, or a disk whose port has been open so far, first needs one
+// key, which may have to come from case 5. Any other disk starts closed, even if it knows no key, as after a restore.
 //
 // A dial of a listed URL needs no key at the other end, and its key replaces the pin for as long as the connection lasts. A
 // lost key therefore heals at the next dial.
@@ -97,9 +99,9 @@
 //
 // A stricter rule for any of these cases would lock out a real member:
 //
-//   - A stranger at an open port can forge a configuration that lists its own URL, and so gets a pin and an endorsement. Both
-//     survive if the leader overwrites that entry. Endorsing only committed members wouldn't help, because the stranger can
-//     also forge a commit. Only new keys at all members end that trust.
+//   - A stranger at an open port can pose as a member that has no pin. It can also forge a configuration that lists its own URL,
+//     and so gets a pin and an endorsement. Both survive if the leader overwrites that entry. Endorsing only committed members
+//     wouldn't help, because the stranger can also forge a commit. Only new keys at all members end that trust.
 //   - A process that has taken over M's URL is trusted until M is removed. A process at a former URL of M has the same
 //     trust at a member that has missed the move or doesn't list M, and at a member that starts with the Introduction of
 //     such a member. The pin lasts until the member reaches M at the new URL.
@@ -108,9 +110,11 @@
 //     key, but two such keys can endorse each other again. A removal therefore doesn't reliably revoke a hostile member.
 //   - A member that has missed the start of the protection stays open until it applies that entry, or until it meets a
 //     closed, trusted peer during its start.
-//   - A member without pins that can dial no peer stays open until the operator names a peer's key. Until then,
-//     that member relays nothing for closed peers, because it can't tell the receiver from a stranger.
-//   - A member that hasn't dialed a peer since that peer's rollback to 0.10 keeps the pin, and can close the ports beside that peer.
+//   - A member that has lost its key file learns of authentication only from its data or from a peer. Its port is open until it
+//     has reached a peer, or has loaded a snapshot or applied an entry that enables authentication.
+//
+// One case needs the operator, although peers can dial the member: the member has protected data, knows no key, and can dial no
+// peer. Nothing then distinguishes a peer from a stranger that calls while all peers are down.
 //
 // The alternative, one secret for the cluster, needs an agreement on that secret, and a rotation after each removal.
 package peering

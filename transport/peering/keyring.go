@@ -57,7 +57,7 @@ type KeyConfig struct {
 	Advertised, Others []string
 	// Admit holds public keys that the operator trusts.
 	Admit []string
-	// Off keeps the port open, and stores no pin. The member still proves its own key.
+	// Off keeps the port open. The member still proves its own key, and pins its peers' keys.
 	Off bool
 }
 
@@ -70,6 +70,7 @@ type Keyring struct {
 	book               []Member
 	removed            func(raft.NodeID) bool
 	running            bool          // Open has been called
+	wasOpen            bool          // the disk was empty at the start, or its port was open before
 	protected, serving bool          // as of the last Review
 	newest             raft.Index    // likewise
 	swept              bool          // no member has been removed since the last sweep
@@ -106,21 +107,21 @@ func (k *Keyring) useSeed(seed []byte) {
 
 // Open sets the IDs under which the member has started. removed reports whether the member has applied a peer's removal.
 // A disk whose IDs have changed gets a new key, because the former member, or a copy of its disk, has the old key.
-// A restored cluster has a new ID, and its members know no key, so their ports open as at a founding. A sole voter,
-// as after `recover`, needs no peer and stays closed. config is the member's newest configuration.
+// A restored cluster has a new ID, so the old cluster's pins and closing don't apply. hadData is false for a new disk.
 // forced is true if this start has made the member the only member of its cluster. Open returns the member's public key.
-func (k *Keyring) Open(cluster uint64, member raft.NodeID, config raft.Configuration, forced bool, removed func(raft.NodeID) bool) (key string) {
+// The driver must call Review before it accepts a connection.
+func (k *Keyring) Open(cluster uint64, member raft.NodeID, hadData, forced bool, removed func(raft.NodeID) bool) (key string) {
 	defer k.lock()()
 	self := &k.stored.Self
-	if self.Member != 0 && (self.Cluster != cluster || self.Member != member) {
+	sameIDs := self.Cluster == cluster && self.Member == member
+	k.wasOpen = !hadData || sameIDs && !k.stored.Closed
+	if self.Member != 0 && !sameIDs {
 		k.useSeed(nil)
 		k.stored.URLs = nil
 	}
 	self.Cluster, self.Member, k.removed, k.running = cluster, member, removed, true
 	k.stored.Pins = slices.DeleteFunc(k.stored.Pins, func(p Pin) bool { return p.Cluster != cluster })
-	soleVoter := slices.ContainsFunc(config.Members, func(m raft.Member) bool { return m.ID == member }) &&
-		config.Quorum(func(id raft.NodeID) bool { return id == member })
-	k.stored.Closed = k.stored.Closed && (soleVoter || slices.Contains(k.closedIn, cluster) || slices.Contains(k.closedIn, 0))
+	k.stored.Closed = k.stored.Closed && (slices.Contains(k.closedIn, cluster) || slices.Contains(k.closedIn, 0))
 	for i := range k.stored.Pins {
 		p := &k.stored.Pins[i]
 		p.Dropped = p.Dropped || forced && !p.Removed
@@ -145,8 +146,8 @@ func (k *Keyring) listedURLs(id raft.NodeID) []string {
 }
 
 // Review closes or opens the port, and records removals. The driver calls it periodically, and when an argument changes.
-// protected is true if clients need a login or a certificate. serving is true once the member has caught up; until then,
-// the member may be replaying an earlier time. newest is the index of the member's newest configuration. Table.Update applies the result.
+// protected is true if the port must check keys. serving is true once the member has caught up; until then, the member may
+// be replaying an earlier time, and doesn't open its port. newest is the index of the member's newest configuration. Table.Update applies the result.
 func (k *Keyring) Review(protected, serving bool, newest raft.Index) {
 	defer k.lock()()
 	k.protected, k.serving, k.newest = protected, serving, newest
@@ -160,8 +161,10 @@ func (k *Keyring) Review(protected, serving bool, newest raft.Index) {
 	}
 	if serving {
 		k.sweep()
-		k.stored.Closed = protected && k.canClose()
 	}
+	// A member that can dial no peer gets its first key from a caller, which only an open port admits (see adopt).
+	awaitsKey := k.wasOpen && !serving && len(k.stored.Pins) == 0
+	k.stored.Closed = k.stored.Closed && !serving || protected && !awaitsKey && !k.config.Off
 }
 
 // sweep drops the pins of unlisted IDs after a start or a removal, because a removed member may have vouched for them.
@@ -180,20 +183,6 @@ func (k *Keyring) Closed() bool {
 	}
 	defer k.lock()()
 	return k.stored.Closed
-}
-
-// CanClose reports whether the port is closed, or would close if clients needed a login.
-func (k *Keyring) CanClose() bool {
-	defer k.lock()()
-	return k.canClose()
-}
-
-func (k *Keyring) canClose() bool {
-	self := k.stored.Self
-	unknown := func(m Member) bool {
-		return m.ID != self.Member && !k.removed(m.ID) && k.find(self.Cluster, m.ID) == nil
-	}
-	return k.stored.Closed || !k.config.Off && !slices.ContainsFunc(k.book, unknown)
 }
 
 func (k *Keyring) find(cluster uint64, id raft.NodeID) *Pin {
@@ -238,7 +227,7 @@ func (k *Keyring) Introduce() string {
 func (k *Keyring) Learn(url, encoded string) {
 	defer k.lock()()
 	var in Introduction
-	if k.running || !slices.Contains(k.config.Others, url) || json.Unmarshal([]byte(encoded), &in) != nil { // release 0.10 sends none
+	if k.running || !slices.Contains(k.config.Others, url) || json.Unmarshal([]byte(encoded), &in) != nil {
 		return
 	}
 	k.pin(in.Self)
@@ -265,9 +254,6 @@ func (k *Keyring) Stored() (s StoredKeys, needed bool) {
 	defer k.lock()()
 	s = k.stored
 	s.Pins, s.Endorsements = slices.Clone(s.Pins), slices.Clone(s.Endorsements)
-	if k.config.Off { // the peers may be rolled back next, and must then show their keys again
-		s.Pins = nil
-	}
 	return s, s.Closed || len(k.book) > 1
 }
 

@@ -22,7 +22,7 @@ func urlOf(id raft.NodeID) string { return "http://n" + id.String() }
 // ringOf returns the keyring of a running member of the cluster of members 1 to 3.
 func ringOf(id raft.NodeID, stored StoredKeys, removed ...raft.NodeID) *Keyring {
 	k := NewKeyring(KeyConfig{Random: func(b []byte) { rand.Read(b) }, Others: []string{seedURL}}, stored)
-	k.Open(7, id, raft.Configuration{}, false, func(id raft.NodeID) bool { return slices.Contains(removed, id) })
+	k.Open(7, id, true, false, func(id raft.NodeID) bool { return slices.Contains(removed, id) })
 	k.setMembers([]Member{{ID: 1, URLs: []string{urlOf(1)}}, {ID: 2, URLs: []string{urlOf(2)}}, {ID: 3, URLs: []string{urlOf(3)}}})
 	return k
 }
@@ -172,7 +172,7 @@ func TestProofIsValidForOneConnection(t *testing.T) {
 	expectAdmitted(t, "a forwarded request", n2.CheckAnswer(demand, n1.Answer(demand, "http://old")), false)
 }
 
-func TestPortClosesOnceEveryPeerHasAKey(t *testing.T) {
+func TestPortIsClosedWheneverClientsAreProtected(t *testing.T) {
 	n1 := ringOf(1, StoredKeys{})
 	expect := func(when string, protected, serving, want bool) {
 		t.Helper()
@@ -181,18 +181,49 @@ func TestPortClosesOnceEveryPeerHasAKey(t *testing.T) {
 			t.Fatalf("%s: closed = %t", when, n1.Closed())
 		}
 	}
-	_, _ = dial(n1, ringOf(2, StoredKeys{})), dial(closedRing(3), n1)
-	expect("with a key that is only claimed", true, true, false)
-	_ = dial(n1, ringOf(3, StoredKeys{}))
-	expect("without a login", false, true, false)
-	expect("with all keys", true, true, true)
-	n1.setMembers(append(n1.book, Member{ID: 4}))
-	expect("with a new member", true, true, true)
+	expect("at the start, without a peer's key", true, false, true)
 	expect("during a replay", false, false, true)
 	stored, _ := n1.Stored()
 	expect("after auth disable", false, true, false)
+	expect("after auth enable", true, true, true)
 	n1 = NewKeyring(KeyConfig{Off: true}, stored)
 	expect("when turned off", true, true, false)
+}
+
+// The member can dial no peer. Its disk is empty, or comes from release 0.11, which stored no pins under TLS.
+func TestPortThatHasBeenOpenClosesWithItsFirstCaller(t *testing.T) {
+	upgraded, _ := ringOf(1, StoredKeys{}).Stored()
+	for hadData, stored := range map[bool]StoredKeys{false: {}, true: upgraded} {
+		n1, n2 := NewKeyring(KeyConfig{Random: func(b []byte) { rand.Read(b) }}, stored), closedRing(2)
+		n1.Open(7, 1, hadData, false, n2.removed)
+		table := New(Config{Keys: n1})
+		table.SetMembers(1, n2.book)
+		call := func(caller *Keyring) error {
+			n1.Review(true, false, 0)
+			c := &Conn{Peer: *helloOf(caller, n1, urlOf(1)), Duplex: true}
+			c.Peer.Incarnation = 1
+			var err error
+			if c.Credential, _, err = connect(caller, n1, urlOf(1)); err == nil {
+				table.Open(c, 0)
+				table.Received(c, Standing{State: Confirmed, Card: "{}"})
+				table.Update()
+			}
+			return err
+		}
+		unlisted := ringOf(9, StoredKeys{})
+		expectAdmitted(t, "an unlisted caller, at the open port", call(unlisted), true)
+		expectAdmitted(t, "the first peer", call(n2), true)
+		expectAdmitted(t, "the unlisted caller", call(unlisted), false)
+		expectAdmitted(t, "a stranger with another peer's ID", call(ringOf(3, StoredKeys{})), false)
+		expectAdmitted(t, "the first peer, at the closed port", call(n2), true)
+	}
+}
+
+func TestRingOfOneWayLinksNeedsNoStoredKey(t *testing.T) {
+	n1, n2, n3 := closedRing(1), closedRing(2), closedRing(3)
+	round := func() error { return errors.Join(dial(n1, n2), dial(n2, n3), dial(n3, n1)) }
+	expectAdmitted(t, "the first dials", round(), false)
+	expectAdmitted(t, "the second dials", round(), true)
 }
 
 func TestClosingEndsAStrangersConnection(t *testing.T) {
@@ -310,27 +341,6 @@ func TestMemberThatCatchesUpFollowsAClosedPeer(t *testing.T) {
 	}
 }
 
-func TestPortStaysOpenBesideARolledBackMember(t *testing.T) {
-	n1 := ringOf(1, StoredKeys{})
-	table := New(Config{Keys: n1})
-	table.SetMembers(1, n1.book)
-	_, _ = dial(n1, ringOf(2, StoredKeys{})), dial(n1, ringOf(3, StoredKeys{}))
-	keyless := Conn{Peer: transport.Hello{From: 3}, Duplex: true}
-	inbound, dialed := keyless, keyless
-	table.Open(&inbound, 0)
-	table.Update()
-	if !n1.CanClose() {
-		t.Error("a caller has removed a pin")
-	}
-	dialed.Dialed, dialed.Credential = true, n1.Greet(&transport.Hello{Cluster: 7, From: 1, To: 3}, urlOf(3), false)
-	table.Open(&dialed, 0)
-	table.Update()
-	n1.Review(true, true, 0)
-	if n1.Closed() {
-		t.Error("the port has closed beside a member without a key")
-	}
-}
-
 func TestClosingEndsAForwardedConnection(t *testing.T) {
 	n1, n2 := ringOf(1, StoredKeys{}), ringOf(2, StoredKeys{})
 	_, _ = dial(n1, n2), dial(n2, n1)
@@ -402,7 +412,7 @@ func TestLargestProofFitsAFrame(t *testing.T) {
 	}
 }
 
-func TestRestoredClusterStartsOpen(t *testing.T) {
+func TestOldClustersClosingEndsWithARestore(t *testing.T) {
 	n1, n2, _ := acquainted()
 	restart := func(stored StoredKeys, cluster uint64, peers ...*Keyring) *Keyring {
 		stored.Pins = slices.Clone(stored.Pins)
@@ -410,7 +420,7 @@ func TestRestoredClusterStartsOpen(t *testing.T) {
 		for _, peer := range peers {
 			k.Learn(seedURL, peer.Introduce())
 		}
-		k.Open(cluster, max(1, stored.Self.Member), raft.Configuration{}, false, n1.removed)
+		k.Open(cluster, max(1, stored.Self.Member), true, false, n1.removed)
 		return k
 	}
 	restored := restart(n1.stored, 8)

@@ -217,6 +217,9 @@ func (t *Table) setGate(p *peer, c *Conn) {
 		c.gate = gate
 		t.emit(Effect{Kind: SetGate, Peer: p.id, Conn: c, Gate: gate})
 	}
+	if gate == GateOpen && t.config.Keys != nil {
+		t.config.Keys.adopt(&c.Credential)
+	}
 }
 
 // tell sends this member's Standing on a duplex connection, unless the same Standing was already

@@ -14,15 +14,11 @@ import (
 
 func withKeys(c *Config, h *transport.Hello) {
 	c.Keys = peering.NewKeyring(peering.KeyConfig{Random: func(b []byte) { rand.Read(b) }, Mutex: new(sync.Mutex)}, peering.StoredKeys{})
-	c.Keys.Open(h.Cluster, h.From, raft.Configuration{}, false, func(raft.NodeID) bool { return false })
+	c.Keys.Open(h.Cluster, h.From, true, false, func(raft.NodeID) bool { return false })
 }
 
-// closePort closes the port, once the member knows the keys of all listed peers.
 func (m *member) closePort() {
-	m.await("the closing", func() bool {
-		m.config.Keys.Review(true, true, 0)
-		return m.config.Keys.Closed()
-	})
+	m.config.Keys.Review(true, true, 0)
 	m.ReviewKeys()
 }
 
@@ -86,13 +82,14 @@ func TestClosedMembersTunnelNeverReachesAStranger(t *testing.T) {
 	}
 }
 
-// A member that can dial no peer knows no key, and stays open. As the leader, it must still reach its closed peers.
+// The leader can dial no peer, and has yet to close its port. It must still reach its closed peers.
 func TestOpenMemberSendsSnapshotsToClosedPeers(t *testing.T) {
 	f, m, connect := trio(t, loopback, withKeys)
 	for _, pair := range [][2]int{{0, 1}, {0, 2}} {
 		f.set(m[pair[0]], m[pair[1]], true)
 	}
 	connect()
+	m[0].config.Keys.Review(false, true, 0) // a member that serves unprotected clients follows no peer in closing
 	m[1].closePort()
 	m[0].awaitPath(m[1], transport.PathInbound)
 	everythingReaches(t, m[0], m[1])

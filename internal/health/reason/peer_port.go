@@ -9,7 +9,7 @@ import (
 // The consequence of an open peer URL, and the next step, for the member's log and for tools.
 const (
 	OpenPeerRisk = "anyone who reaches the port can read all values, password hashes and login tokens, and so act as root"
-	OpenPeerNext = "run release 0.11 or later on all members, without --peer-admit=anyone, and let the members dial each other once, or list in --peer-admit the keys that the other members log as 'peer key'; until then, let only members reach the port"
+	OpenPeerNext = "remove --peer-admit=anyone, or with etcd, use https peer URLs with --peer-trusted-ca-file; until then, let only members reach the port"
 )
 
 // OpenPeerURLs returns the peer URLs that are open: they are beyond loopback, and verify no certificate of a caller.

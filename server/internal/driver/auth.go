@@ -20,7 +20,7 @@ type authState struct {
 	file   *tokenFile    // set by Open; nil unless the tokens are simple
 	wake   chan struct{} // see wakeTokenFile
 
-	certificates   bool          // the client port requires a certificate
+	certificates   bool          // the client port requires a certificate, and the peer port doesn't
 	unverifiedURLs []string      // see reason.OpenPeerURLs
 	warnedOf       atomic.Uint64 // 1 + the view's EnabledAt at the last warning of an open peer port
 }
@@ -44,7 +44,7 @@ func openAuth(set *settings.Settings, log *slog.Logger, lineage func() uint64) (
 	}
 	verifies := set.PeerTLS.TrustedCAFile != "" || set.PeerTLS.ClientCertAuth
 	return &authState{
-		tokens: keeper, ttl: ttl, wake: make(chan struct{}, 1), certificates: set.RequiresCertificates(),
+		tokens: keeper, ttl: ttl, wake: make(chan struct{}, 1), certificates: set.OnlyClientsNeedCertificates(),
 		unverifiedURLs: reason.OpenPeerURLs(settings.URLStrings(set.ListenPeer), verifies),
 	}, nil
 }

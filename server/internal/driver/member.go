@@ -106,7 +106,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.published.setRaft(m.replica.Core.Status())
 	m.publishSnapshot()
 	m.published.setState(recovered)
-	key := m.keys.Open(started.Config.Cluster, started.Config.Member, stored.Config.Config, started.Forced, m.published.removed)
+	key := m.keys.Open(started.Config.Cluster, started.Config.Member, started.HadData, started.Forced, m.published.removed)
 	m.log.Info("peer key", "public-key", key)
 	m.reviewKeys()
 	if !started.HadData && m.keys.Closed() {

@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/member/recovery"
-	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/settings"
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/peering"
@@ -58,14 +57,13 @@ func (m *Member) SaveKeys() {
 
 // reviewKeys closes or opens the peer port to new connections. The next tick treats the open connections likewise.
 func (m *Member) reviewKeys() {
-	var newest raft.Index
-	if st := m.published.raft.Load(); st != nil { // nil while Open replays the log
-		newest = st.Config.At.Index
+	if st := m.published.raft.Load(); st != nil { // nil until Open has loaded the data
+		m.keys.Review(m.protected(), m.monitor.serving.Load(), st.Config.At.Index)
 	}
-	m.keys.Review(m.protected(), m.monitor.serving.Load(), newest)
 }
 
-// protected reports whether clients need a login or a certificate.
+// protected reports whether the peer port must check keys. A certificate can't stand in for a login, because the peer
+// port's CA may also sign for applications with limited roles.
 func (m *Member) protected() bool { return m.auth.certificates || m.Auth().Enabled() }
 
 func (m *Member) checkStranger(peer transport.Hello) (refusal *transport.Refusal) {
@@ -75,7 +73,7 @@ func (m *Member) checkStranger(peer transport.Hello) (refusal *transport.Refusal
 
 // openPeerURLs returns the listen URLs at which a stranger is admitted even if authentication is enabled.
 func (m *Member) openPeerURLs() []string {
-	if m.keys.CanClose() {
+	if _, anyone := m.set.AdmittedPeers(); !anyone {
 		return nil
 	}
 	return m.auth.unverifiedURLs

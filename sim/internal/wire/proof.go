@@ -14,7 +14,7 @@ type Proofs struct {
 	Err error
 }
 
-// Prove carries the proofs for a Hello that the dialer has sent to url. A nil Keyring proves nothing, as in release 0.10.
+// Prove carries the proofs for a Hello that the dialer has sent to url. A nil Keyring proves nothing.
 func Prove(dialer, acceptor *peering.Keyring, hello transport.Hello, url string, exposed bool) (p Proofs) {
 	p.Acceptor = dialer.Greet(&hello, url, exposed)
 	p.Dialer, p.Err = acceptor.Accept(&hello, func(offer peering.Proof) (peering.Proof, error) {
