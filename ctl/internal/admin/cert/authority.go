@@ -211,9 +211,11 @@ func (p *certPlan) addList(revoked []*x509.Certificate, paths ...string) error {
 	if err != nil {
 		return fmt.Errorf("the CA cannot sign %s (%w): revocation needs a CA with the key usage cRLSign and a key identifier", paths[0], err)
 	}
+	action := "created"
 	for _, path := range paths {
 		p.files = append(p.files, pki.File{Path: path, Content: list, Mode: 0o644})
-		fmt.Fprintf(&p.output, "created %s: %d revoked\n", path, len(revoked))
+		fmt.Fprintf(&p.output, "%-7s %s: %d revoked\n", action, path, len(revoked))
+		action = "copied"
 	}
 	return nil
 }
