@@ -53,7 +53,7 @@ func TestLogin(t *testing.T) {
 			t.Errorf("%s as root: %s, %v", command, out, err)
 		}
 	}
-	if _, err := holdfast(t, "get", "a", "--user", "bob:secret"); err == nil || !strings.Contains(err.Error(), "roles permits the request") {
+	if _, err := holdfast(t, "get", "a", "--user", "bob:secret"); err == nil || !strings.Contains(err.Error(), `user "bob" has no role with the permission to read the key "a"`) {
 		t.Errorf("as bob: %v", err)
 	}
 	if _, err := holdfast(t, "health", "--user", "root"); err != nil {

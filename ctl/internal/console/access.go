@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/golang-jwt/jwt/v5"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
 // access holds the key ranges that the user's roles permit. The server refuses a whole range if any part of the range
@@ -21,21 +18,6 @@ type access struct {
 }
 
 var allKeys = spans{{}}
-
-// userOf returns the name under which the server knows the client, or "".
-func userOf(config clientv3.Config) string {
-	if config.Token != "" {
-		claims := jwt.MapClaims{}
-		_, _, _ = jwt.NewParser().ParseUnverified(config.Token, claims) // another kind of token has no name
-		name, _ := claims["username"].(string)
-		return name
-	}
-	secure := conn.Transport(config.TLS, config.Endpoints)
-	if config.Username == "" && secure != nil && len(secure.Certificates) > 0 && secure.Certificates[0].Leaf != nil {
-		return secure.Certificates[0].Leaf.Subject.CommonName
-	}
-	return config.Username
-}
 
 // readAccess asks for the user's roles, which every user may do.
 func readAccess(ctx context.Context, c *clientv3.Client, user string) (*access, error) {

@@ -56,7 +56,7 @@ func newCluster(lifetime context.Context, cmd *cobra.Command, flags *conn.Client
 	config.DialOptions = append(config.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 20 * time.Second}))
 	config.DialOptions = append(config.DialOptions, grpc.WithUserAgent(userAgent))
 	config.MaxCallSendMsgSize = requestBytesMax // only the server's limit applies
-	return &cluster{lifetime: lifetime, flags: flags, config: config, user: userOf(config), outages: conn.NewOutageLog(log),
+	return &cluster{lifetime: lifetime, flags: flags, config: config, user: conn.UserOf(config), outages: conn.NewOutageLog(log),
 		turn: make(chan struct{}, 1), monitor: status.NewMonitor(cmd, flags, config)}
 }
 

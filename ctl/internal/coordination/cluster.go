@@ -65,6 +65,7 @@ func newCluster(ctx context.Context, f *conn.Flags, log io.Writer) (*cluster, er
 		Backoff:           backoff.Config{BaseDelay: retryAfter, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 		MinConnectTimeout: config.DialTimeout,
 	}), grpc.WithChainUnaryInterceptor(c.noteRejection)}
+	config.DialOptions = append(config.DialOptions, f.RecordDenials()...)
 	for _, endpoint := range config.Endpoints {
 		c.members = append(c.members, &member{config: f.Reloading(conn.ForEndpoint(config, endpoint)), turn: make(chan struct{}, 1)})
 	}

@@ -200,6 +200,8 @@ func (f *Flags) Config(ctx context.Context) (clientv3.Config, error) {
 		f.dropOtherClusters(ctx, f.clientConfig(secure, user, password))
 	}
 	f.config = f.clientConfig(secure, user, password)
+	f.login.denials = &denials{user: UserOf(f.config)}
+	f.config.DialOptions = append(f.config.DialOptions, f.RecordDenials()...)
 	f.Pin = newPin(f.config, f.stderr)
 	return f.config, err
 }

@@ -26,7 +26,8 @@ type LoginFlags struct {
 	user, password, token string
 	piped                 string // the password from standard input, which can be read only once
 	inputReserved         bool
-	inContext             bool // see variable
+	inContext             bool     // see variable
+	denials               *denials // set by Config
 }
 
 // ReserveInput keeps a login from reading its password from standard input, which has the command's own data.
@@ -199,7 +200,7 @@ func (f *LoginFlags) Explain(err error) error {
 	case has(rpctypes.ErrAuthFailed):
 		return &LoginError{cli.ExitWith(cli.ExitNo, fmt.Errorf("login failed: wrong user name or password (%w)", err))}
 	case has(rpctypes.ErrPermissionDenied):
-		return cli.ExitWith(cli.ExitNo, fmt.Errorf("none of this user's roles permits the request (%w)", err))
+		return cli.ExitWith(cli.ExitNo, f.denials.explain(err))
 	}
 	return err
 }

@@ -110,3 +110,35 @@ func TestPutWithConditionsAndLeases(t *testing.T) {
 		t.Errorf("%d leases; the first is %+v", len(leases), l)
 	}
 }
+
+func TestDenialNamesUserAndKey(t *testing.T) {
+	c, ctx := start(t), t.Context()
+	must(c.RoleAdd(ctx, "app"))
+	must(c.RoleGrantPermission(ctx, "app", "/app/", "/app0", clientv3.PermissionType(clientv3.PermReadWrite)))
+	for _, name := range []string{"root", "app"} {
+		must(c.UserAdd(ctx, name, "secret"))
+		must(c.UserGrantRole(ctx, name, name))
+	}
+	must(c.AuthEnable(ctx))
+	t.Setenv("HOLDFAST_USER", "app:secret")
+	holdfast.Expect(t, "put /app/a v", 0)
+	for command, want := range map[string]string{
+		"put /other v":                 `write the key "/other"`,
+		"get /other\x1b":               `read the key "/other\x1b"`,
+		"get --prefix /":               `read the prefix "/"`,
+		"get a c":                      `read the keys from "a" up to "c"`,
+		"get --count-only":             "read all keys",
+		"del /other":                   `write the key "/other"`,
+		"ls /other/":                   `read the prefix "/other/"`,
+		"watch --prefix /other/":       `read the prefix "/other/"`,
+		"kv export /other/":            `read the prefix "/other/"`,
+		"kv history /other":            `read the key "/other"`,
+		"kv cp /app/a /other":          `the key "/other"`,
+		"put /other v --if-revision 1": `write the key "/other", read the key "/other"`,
+	} {
+		out := holdfast.Expect(t, command, cli.ExitNo, `user "app" has no role with the permission to `, want, "etcdserver: permission denied")
+		if strings.Count(out, "has no role") > 1 {
+			t.Errorf("%s: %s", command, out)
+		}
+	}
+}
