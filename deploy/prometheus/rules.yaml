@@ -164,8 +164,9 @@ groups:
           summary: The disk of member {{ $labels.instance }} of {{ $labels.job }} has been stalled for {{ $value | humanizeDuration }}
           description: Check the kernel log. The member cannot persist entries until the disk responds.
 
+      # holdfast status and doctor have the same rule. The p99 of an idle member is one sync, so five syncs must be slow.
       - alert: HoldfastDiskSlow
-        expr: histogram_quantile(0.99, sum by (job, namespace, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*holdfast.*"}[5m]) or rate(etcd_disk_wal_fsync_duration_seconds_bucket{app_kubernetes_io_name="holdfast"}[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (job, namespace, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*holdfast.*"}[5m]) or rate(etcd_disk_wal_fsync_duration_seconds_bucket{app_kubernetes_io_name="holdfast"}[5m]))) > 0.032 and sum by (job, namespace, instance) (increase(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*holdfast.*", le="+Inf"}[5m]) or increase(etcd_disk_wal_fsync_duration_seconds_bucket{app_kubernetes_io_name="holdfast", le="+Inf"}[5m])) - sum by (job, namespace, instance) (increase(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*holdfast.*", le="0.032"}[5m]) or increase(etcd_disk_wal_fsync_duration_seconds_bucket{app_kubernetes_io_name="holdfast", le="0.032"}[5m])) >= 5
         for: 10m
         labels: {severity: warning}
         annotations:

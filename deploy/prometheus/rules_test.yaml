@@ -115,9 +115,13 @@ tests:
     interval: 1m
     input_series:
       - {series: 'etcd_server_leader_changes_seen_total{job="holdfast", instance="n1"}', values: 0+1x30}
-      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast", instance="n1", le="0.512"}', values: 0x30}
-      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast", instance="n1", le="1.024"}', values: 0+60x30}
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast", instance="n1", le="0.032"}', values: 0x30}
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast", instance="n1", le="0.128"}', values: 0+60x30}
       - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast", instance="n1", le="+Inf"}', values: 0+60x30}
+      # n2 is nearly idle, and has one slow sync in two minutes.
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast", instance="n2", le="0.032"}', values: 0+2x30}
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast", instance="n2", le="0.128"}', values: 0+2.5x30}
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast", instance="n2", le="+Inf"}', values: 0+2.5x30}
       - {series: 'holdfast_disk_write_under_way_seconds{job="holdfast", instance="n1"}', values: 0+60x30}
       - {series: 'holdfast_wal_faulty_entries{job="holdfast", instance="n1"}', values: 7x30}
       - {series: 'holdfast_wal_healed_total{job="holdfast", instance="n2"}', values: 7x30}

@@ -75,7 +75,8 @@ func (c *consoleCluster) must(err error) {
 
 func consoleStartCluster(t *testing.T, serverFlags ...string) *consoleCluster {
 	c := &consoleCluster{t: t, holdfast: binary(t)}
-	server, args := c.holdfast, slices.Concat(testca.Args(), []string{"--bcrypt-cost=4"}, serverFlags)
+	// The syncs of a busy machine are slow, and the console would rightly report that instead of a healthy cluster.
+	server, args := c.holdfast, slices.Concat(testca.Args(), []string{"--bcrypt-cost=4", "--unsafe-no-fsync"}, serverFlags)
 	if *consoleServer != "" {
 		server = *consoleServer
 	} else {

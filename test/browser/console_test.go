@@ -196,7 +196,7 @@ func (c *consoleTest) clusterView() {
 	consoleAwait(c.t, func() string {
 		status, _ := exec.Command(c.cluster.holdfast, append([]string{"status", "--user", "alice:secret"}, c.cluster.flags...)...).Output() // a member is down
 		shown := c.eval(".finding", `e && e.children[0].textContent + ": " + e.children[1].textContent + "\n  → " + e.children[2].lastChild.textContent`)
-		if !strings.HasPrefix(shown, c.killed.Name+" is away") || !strings.Contains(string(status), shown) {
+		if !strings.HasPrefix(shown, c.killed.Name+" is unreachable") || !strings.Contains(string(status), shown) {
 			return fmt.Sprintf("the page shows\n%s\nbut holdfast status prints\n%s", shown, status)
 		}
 		return ""
@@ -205,6 +205,7 @@ func (c *consoleTest) clusterView() {
 		c.holds("#links", `e.querySelectorAll(".good").length === 1 && e.querySelectorAll(".bad").length === 2`)
 		c.holds("#links", `/direct\s+round trip [\d.]+ ms, (no|\d+) reset/.test(e.innerText)`)
 		c.holds("#members", `[...e.querySelectorAll("[data-label=Release]")].filter(c => /^\d+\.\d+/.test(c.innerText)).length === 2`)
+		c.holds("#members", `[...e.querySelectorAll("[data-label='Commit p99']")].some(c => /^[\d.]+\sms\s+median [\d.]+\sms/.test(c.innerText))`)
 		c.shows("#members", "leader priority 3")
 		c.shows("#members", "leader priority not reported") // the killed member can have any row
 		c.shows("#events", "last change of leader", "reason:")

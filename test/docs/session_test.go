@@ -118,14 +118,17 @@ func (s *session) follow(st step) {
 // varying matches IDs, numbers and roles.
 var varying = regexp.MustCompile(`\b([0-9a-f]{10,16}|\d+|leader|follower)\b`)
 
-// statusNote matches the notes on a pause and on a change of leader, which status can add at any time on a busy machine.
-var statusNote = regexp.MustCompile(`\n+(\S+ was paused for|last change of leader:) .*`)
+// statusNote matches the notes on a pause, a change of leader and a slow disk, which status can add at any time on a busy machine.
+var statusNote = regexp.MustCompile(`\n+(\S+ was paused for|last change of leader:|notice for .*: slow disk: .*\n.*\n) .*`)
+
+// latencies matches the last two cells of a row of status. Only the members that clients have written to have both.
+var latencies = regexp.MustCompile(`( +(-|[\d.]+ms)){2}\n`)
 
 // resembles compares output with the page's, except for varying words, those notes, alignment and the order of lines.
 // A first line "…" on the page stands for any lines.
 func resembles(got, shown string) bool {
 	lines := func(text string) (all []string) {
-		for line := range strings.Lines(text) {
+		for line := range strings.Lines(latencies.ReplaceAllString(text, " LATENCIES\n")) {
 			all = append(all, strings.Join(strings.Fields(varying.ReplaceAllString(line, "*")), " "))
 		}
 		return all

@@ -246,7 +246,7 @@ func TestStatusWithoutMajority(t *testing.T) {
 	}
 	poll.Within(t, poll.Limit, func() error {
 		out, err := holdfast(t, "status", "--user", "root:secret", "--timeout", "2s", "--endpoints", strings.Join(c.Endpoints(), ","))
-		if err != nil && strings.Contains(out, "is leaderless: no leader") && strings.Contains(out, "is away") {
+		if err != nil && strings.Contains(out, "has no leader: ") && strings.Contains(out, "is unreachable") {
 			return nil
 		}
 		return fmt.Errorf("%s, %v", out, err)
@@ -264,7 +264,7 @@ func TestWatchedStatus(t *testing.T) {
 	if err := m.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	status.awaitText(t, "is away")
+	status.awaitText(t, "is unreachable")
 	seen := len(status.out.String())
 	if err := m.Restart(patient(t)); err != nil {
 		t.Fatal(err)

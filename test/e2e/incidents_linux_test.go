@@ -30,6 +30,9 @@ func doctorOf(t *testing.T, m *proc.Member, flags ...string) (stdout, stderr str
 	return string(out), said.String()
 }
 
+// noSyncs keeps the slow syncs of a busy machine from becoming a finding about the cluster.
+const noSyncs = "--unsafe-no-fsync"
+
 // awaitNotes waits until doctor's standard error matches the patterns, and its standard output has no finding about the cluster.
 func awaitNotes(t *testing.T, m *proc.Member, patterns ...string) {
 	t.Helper()
@@ -61,7 +64,7 @@ func leak(t *testing.T, m *proc.Member, n int) (conns []net.Conn) {
 func TestConnectionLimitIsNamed(t *testing.T) {
 	needsHoldfastCommands(t)
 	t.Parallel()
-	c := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 2})
+	c := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 2, Args: []string{noSyncs}})
 	m, peer := c.Members[0], c.Members[1]
 	check(t, m.StartCommand(func(cmd *exec.Cmd) { // 400 - 150 - 400/8 leaves 200 connections
 		cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `ulimit -n 400 && exec "$@"`, "sh"}, cmd.Args...)
@@ -137,7 +140,7 @@ func TestVanishedKeysAreLogged(t *testing.T) {
 func TestDoctorComparesSettings(t *testing.T) {
 	needsHoldfastCommands(t)
 	t.Parallel()
-	c := startCluster(t, 3)
+	c := startCluster(t, 3, noSyncs)
 	changed := c.Members[2]
 	check(t, changed.Stop(poll.Limit))
 	check(t, changed.Restart(patient(t), "--quota-backend-bytes=1000000", "--auto-compaction-retention=1h", "--max-txn-ops=500"))
@@ -156,7 +159,7 @@ func newBehindProxies(t *testing.T) (*proc.Cluster, *faultnet.Proxies) {
 	var members atomic.Pointer[[]*proc.Member]
 	caller := func(conn *net.TCPConn) int { return faultnet.Dialer(conn, *members.Load()) }
 	next := 0
-	c := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 3, PeerURL: func(listen string) (string, error) {
+	c := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 3, Args: []string{noSyncs}, PeerURL: func(listen string) (string, error) {
 		address, err := network.Add(next, strings.TrimPrefix(listen, "http://"), caller)
 		next++
 		return "http://" + address, err

@@ -2,9 +2,11 @@ package e2e
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -53,4 +55,26 @@ func TestStatusNamesWrongDisks(t *testing.T) {
 	rename(third.DataDir, second.DataDir)
 	j.start(second)
 	awaitState(t, second, "n2", "swapped")
+}
+
+func TestStatusNamesASlowDisk(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	c := proc.StartForTest(t, proc.Options{
+		Binary: serverBinary, Members: 1, Args: []string{"--test-disk=powerloss,control=disk"}, Env: []string{"HOLDFAST_ALLOW_TEST_DISK=yes"},
+	})
+	m := c.Members[0]
+	must(0, os.WriteFile(filepath.Join(m.Dir, "disk"), []byte("slow=300ms"), 0o600))(t) // each sync takes a random part of that time
+	client := connect(t, m.ClientURL)
+	poll.Until(t, "the notice", func() bool {
+		must(client.Put(patient(t), "k", "v"))(t)
+		out, _ := holdfast(t, "status", "--endpoints", m.ClientURL) // checked below
+		return strings.Contains(out, "slow disk")
+	})
+	at := " --endpoints=" + m.ClientURL
+	wantReport(t, "status"+at, 0, `FSYNC +COMMIT\n.* ok .* \d{2,}ms +\d{2,}ms\n`, "notice for n1: slow disk", "holdfast bench fsync")
+	wantReport(t, "status -o json"+at, 0, `"code":"disk-slow"`, `"sync_latency":{"count":\d+,"median_seconds"`, `"commit_latency":`)
+	if out, _ := holdfast(t, "doctor", "--endpoints", m.ClientURL); !strings.Contains(out, "slow disk: the p99 latency of WAL fsyncs") { // the exit code depends on the machine
+		t.Errorf("doctor names no slow disk:\n%s", out)
+	}
 }

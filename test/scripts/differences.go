@@ -19,4 +19,16 @@ var differences = []difference{{
 }, {
 	`holdfast snapshot restore `, `never compacted`, `compacted at N`,
 	"The release kept the snapshot's revision, so revisions repeated, and a watcher missed writes without an error.",
+}, {
+	`holdfast status.* json`, `^$`, `^json \[\]\.(sync|commit)_latency\..*`,
+	"The latencies are new fields, which no earlier script reads.",
+}, {
+	`holdfast status`, `^$`, ` FSYNC COMMIT$|( (DURATION|-)){2}$`,
+	"The new columns come last, so every earlier column keeps its number.",
+}, {
+	`holdfast (status|doctor)`, `^$`, `.*(slow disk: |every write waits for the syncs|to measure the disk|disk-slow).*`,
+	"The release called a cluster with slow disks healthy. A busy machine has slow syncs.",
+}, {
+	`holdfast (status|doctor)`, ` is away:|(?: →| "?start the member); if its machine.*`, ` is unreachable:|.*\(systemctl start holdfast\).*|.*if its machine or disk is lost.*`,
+	"The release's text had a private word for the condition, and no command to start the member. The fields state and reason are unchanged.",
 }}

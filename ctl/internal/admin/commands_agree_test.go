@@ -23,7 +23,7 @@ func TestStatusComparesEndpoints(t *testing.T) {
 	}
 	gone := httptest.NewServer(nil)
 	gone.Close()
-	expectRun(t, "status --endpoints "+a+","+gone.URL, 0, "is unlisted")
+	expectRun(t, "status --endpoints "+a+","+gone.URL, 0, "is not in the member list")
 	t.Setenv("HOLDFAST_ENDPOINTS", a+","+b)
 	expectRun(t, "status", cli.ExitUnavailable, a, b, "2 leaders accept writes")
 	expectRun(t, "doctor -o json -- --data-dir "+dir, cli.ExitNo, `"reason":"split-brain"`)

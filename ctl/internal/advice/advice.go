@@ -63,7 +63,7 @@ var ByCode = map[reason.Code]string{
 		"\n" + MayHaveLastCopy +
 		"\nif a peer reports that it was first started alone: keep this member's data, and follow the advice for that peer",
 	reason.Refused:     "fix what the member reports, and start more of the other members",
-	reason.DiskStalled: "stop no other member, because this one completes no quorum; check the disk: holdfast bench fsync measures its latency",
+	reason.DiskStalled: "stop no other member, because this member doesn't count toward the quorum; check the disk: holdfast bench fsync measures its latency",
 	reason.DiskFull: "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps. If the member's own data fills the disk, " +
 		"delete keys and run holdfast compaction --keep 0, or enlarge the volume",
 	reason.MemoryFull: "delete keys and run holdfast compaction --keep 0, or raise the memory limit of the members that are full; writes resume automatically" +

@@ -45,6 +45,11 @@ type Report struct {
 
 	// The following fields hold no Condition, so they change no exit code of doctor.
 
+	// Sync and Commit cover the last LatencyWindow, and are absent in release 0.11. Sync is the time to write and sync
+	// a WAL batch. Commit is the time from the proposal of a write of this member's clients to its result.
+	Sync   Latency `json:"sync_latency,omitzero"`
+	Commit Latency `json:"commit_latency,omitzero"`
+
 	Connections Connections `json:"connections,omitzero"`
 	// Settings has the values of the flags that members should agree on, by the flags' names.
 	Settings     map[string]string `json:"settings,omitempty"`

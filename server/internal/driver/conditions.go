@@ -60,6 +60,7 @@ func (m *Member) Report() reason.Report {
 	}
 	report.OpenPeerURLs, report.LeaderChange, report.Pause = m.openPeerURLs(), m.driver.leaders.report(), m.driver.pauses.report()
 	report.Space = new(m.Space())
+	report.Sync, report.Commit = m.metrics.RecentSyncs.Summary(), m.metrics.RecentCommits.Summary()
 	// Don't use AllAlarms: it converts alarms to etcd's kinds, which turns state.AlarmConflict into CORRUPT.
 	alarms := st.Alarms
 	if own := (state.Alarm{Member: st.Member, Kind: state.AlarmNoSpace}); st.DiskFull && !slices.Contains(alarms, own) {

@@ -9,6 +9,7 @@ func (m *Metrics) Written(batches, syncs uint64, took time.Duration) {
 	}
 	for range syncs {
 		m.times.fsync.Observe(took.Seconds() / float64(syncs))
+		m.RecentSyncs.Add(took / time.Duration(syncs))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/holdfast-db/holdfast/internal/health/latency"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -31,6 +32,8 @@ type Metrics struct {
 	healthy         prometheus.Counter
 	unhealthy       prometheus.Counter
 	times           times
+	RecentSyncs     latency.Window
+	RecentCommits   latency.Window // of the writes of this member's clients
 	requestTimes    requestTimer
 	rangeTimes      [2]prometheus.Observer // failures, successes
 	clientVersions  clientVersions

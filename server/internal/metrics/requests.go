@@ -56,6 +56,9 @@ func (m *Metrics) Proposed(body state.Body, res *state.Result, err error, took t
 	if !ok {
 		return
 	}
+	if _, own := body.(*state.MemberAttributesRequest); !own { // a start publishes the attributes, and waits for an election
+		m.RecentCommits.Add(took)
+	}
 	switch r := body.(type) {
 	case *state.LeaseGrantRequest:
 		m.leasesGranted.Inc()

@@ -112,7 +112,7 @@ func (d *doctor) checkMember(r *status.Row) {
 			continue
 		}
 		level := levelWarning
-		if n.Code == reason.SetAsideData {
+		if n.Code == reason.SetAsideData || n.Code == reason.DiskSlow { // the slow syncs may be minutes old; checkDisk tests the disk now
 			level = levelNotice
 		}
 		d.addCoded(level, name, n.Condition, status.WithConnection(d.cmd, &d.flags.Flags, n.Next))

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -162,7 +161,7 @@ func writeFinding(w io.Writer, f finding) {
 
 func (d *doctor) finish() error {
 	if d.out.JSON {
-		if err := json.NewEncoder(d.out.W).Encode(d.found); err != nil {
+		if err := d.out.Print(d.found, ""); err != nil {
 			return err
 		}
 	}

@@ -6,19 +6,19 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/health/latency"
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 )
 
 const (
 	diskWrites   = 100
 	diskPatience = 3 * time.Second
-	diskSlow     = 10 * time.Millisecond // etcd's guide has the same limit
-	freeMin      = 1 << 30               // a few segments of the log and a snapshot
+	freeMin      = 1 << 30 // a few segments of the log and a snapshot
 )
 
 // forbidden names a file in one of the directories that this user may not open, "" if there is none.
@@ -67,43 +67,43 @@ func (d *doctor) checkDisk() {
 	if file := forbidden(append(d.dirs().Place().List(), dir)...); file != "" {
 		d.add(levelProblem, "disk", "this user cannot read "+file, "run doctor as the member's user. If you already do, the member can't start: chown -R USER "+cli.Quoted(dir))
 	}
-	switch slow, err := timeWrites(volume); {
+	switch syncs, err := timeWrites(volume); {
 	case errors.Is(err, os.ErrPermission):
 		d.add(levelProblem, "disk", err.Error(), "run doctor as the member's user. If you already do, the member can't write either")
 	case errors.Is(err, disk.ErrNoSpace):
 		d.add(levelProblem, "disk", "no space is left in "+dir, "free some space: until then the member refuses writes and can't start")
 	case err != nil:
 		d.add(levelProblem, "disk", err.Error(), "check the disk and the kernel log")
-	case slow > diskSlow:
-		d.add(levelWarning, "disk", fmt.Sprintf("p95 fsync latency is %v", slow.Round(time.Millisecond/10)),
+	case syncs.DiskIsSlow():
+		d.add(levelWarning, "disk", fmt.Sprintf("slow disk: the p99 fsync latency is %s; the limit is %v", syncs.P99(), reason.SlowSync),
 			"every client write waits for an fsync: move the WAL to a faster disk (--wal-dir), or keep other programs off this disk. holdfast bench fsync "+cli.Quoted(dir)+" gives details")
 	default:
-		d.add(levelOK, "disk", fmt.Sprintf("p95 fsync latency is %v", slow.Round(time.Millisecond/10)), "")
+		d.add(levelOK, "disk", "the p99 fsync latency is "+syncs.P99(), "")
 	}
 }
 
-// timeWrites writes and syncs blocks as the log does, and returns how long the slow ones take.
-func timeWrites(dir string) (slow time.Duration, err error) {
+// timeWrites writes and syncs blocks as the log does, and returns their latency.
+func timeWrites(dir string) (syncs reason.Latency, err error) {
 	name := filepath.Join(dir, fmt.Sprintf("doctor-%d.tmp", os.Getpid()))
 	file, err := disk.OS{}.Create(name)
 	if err != nil {
-		return 0, err
+		return syncs, err
 	}
 	defer func() { err = errors.Join(err, file.Close(), os.Remove(name)) }()
 	const block = 4096
 	if err := errors.Join(file.Allocate(diskWrites*block), file.SyncData()); err != nil {
-		return 0, err
+		return syncs, err
 	}
-	var times []time.Duration
+	var times latency.Window
 	content := make([]byte, block)
-	for began := time.Now(); len(times) < diskWrites && time.Since(began) < diskPatience; {
+	began := time.Now()
+	for n := int64(0); n < diskWrites && (n < reason.SlowSyncsMin || time.Since(began) < diskPatience); n++ {
 		start := time.Now()
-		_, err := file.WriteAt(content, int64(len(times))*block)
+		_, err := file.WriteAt(content, n*block)
 		if err = errors.Join(err, file.SyncData()); err != nil {
-			return 0, err
+			return syncs, err
 		}
-		times = append(times, time.Since(start))
+		times.Add(time.Since(start))
 	}
-	slices.Sort(times)
-	return times[len(times)*19/20], nil
+	return times.Summary(), nil
 }

@@ -4,7 +4,6 @@ package members
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -91,7 +90,7 @@ func printMembers(out *cli.Printer, members []*pb.Member, table bool) error {
 		rows = append(rows, memberRowOf(m))
 	}
 	if out.JSON {
-		return json.NewEncoder(out.W).Encode(rows)
+		return out.Print(rows, "")
 	}
 	w, format := tabwriter.NewWriter(out.W, 0, 0, 2, ' ', 0), "%s, %s, %s, %s, %s, %t\n"
 	if table {

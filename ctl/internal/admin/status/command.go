@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +23,10 @@ import (
 const statusHelp = `Show the role, state and progress of the given endpoints and of every member of their
 cluster. Below the table, each problem is listed with its cause and the next step. RELEASE is
 "-" for a member that doesn't report it, such as etcd.
+
+FSYNC is the p99 latency of the member's WAL syncs in the last five minutes, and COMMIT that of
+its clients' writes, from the proposal to the result. Both are "-" without such writes, and for
+etcd and release 0.11. A notice names each slow disk.
 
 In a terminal that is narrower than the table, the rows are sorted by name, and columns are
 omitted, first those on which all members agree. --wide and a pipe get all columns.
@@ -135,6 +138,7 @@ func (v *statusView) collect(ctx context.Context) ([]Row, error) {
 		return nil, err
 	}
 	v.members = members
+	addCommands(rows)
 	return rows, errors.Join(verdict(rows), WhyPartial(rows, cmp.Or(openErr, err)))
 }
 
@@ -150,7 +154,7 @@ func (v *statusView) print(rows []Row) error {
 			r.Notices[n].Next = style.step(r.Notices[n].Next)
 		}
 	}
-	return json.NewEncoder(v.out.W).Encode(rows)
+	return v.out.Print(rows, "")
 }
 
 // ErrNoLogin explains a survey that has only the public reports.
@@ -245,7 +249,7 @@ type Finding struct {
 // findingsOf returns the problems, then the links that aren't direct, then the notices.
 func findingsOf(rows []Row) (findings []Finding) {
 	for _, p := range ProblemsOf(rows) {
-		findings = append(findings, Finding{true, p.headline(), cli.Visible(p.Note), p.Next})
+		findings = append(findings, Finding{true, p.headline(), p.cause(), p.Next})
 	}
 	findings = append(findings, LinkFindings(rows)...)
 	var notices []Notice
@@ -281,21 +285,6 @@ func ProblemsOf(rows []Row) (problems []SharedProblem) {
 		}
 	}
 	return problems
-}
-
-func (p *SharedProblem) headline() string {
-	who := strings.Join(p.Labels, ", ")
-	switch {
-	case errors.As(p.Problem, &conn.AnswerError{}):
-		return who + " can't be queried"
-	case p.Reason == reason.ConnectionLimit:
-		return "new clients wait at " + who
-	case p.State == "alarm":
-		return "alarm at " + who
-	case len(p.Labels) > 1:
-		return who + " are " + p.State
-	}
-	return who + " is " + p.State
 }
 
 // verdict returns the error with which status exits, or nil if the cluster is healthy.

@@ -125,7 +125,7 @@ func TestReportReplacesTimedOutRPC(t *testing.T) {
 
 func TestMemberShowsItsRelease(t *testing.T) {
 	address := servertest.Start(t, 1).Addr(0)
-	expectRun(t, "status --endpoints "+address, 0, " RELEASE\n", " "+release.Number+"\n")
+	expectRun(t, "status --endpoints "+address, 0, " RELEASE ", " "+release.Number+" ")
 	expectRun(t, "status -o json --endpoints "+address, 0, `"release":"`+release.Number+`"`)
 	response, err := http.Get("http://" + address + "/metrics")
 	if err != nil {
@@ -140,7 +140,7 @@ func TestMemberShowsItsRelease(t *testing.T) {
 
 	older, page := Row{State: "ok"}, new(strings.Builder)
 	older.addReport(&reason.Report{Member: "1", Lineage: "abcdef1"})
-	if err := printStatus(page, page, []Row{older}, style{}); err != nil || !strings.Contains(page.String(), "abcdef1  -\n") {
+	if err := printStatus(page, page, []Row{older}, style{}); err != nil || !strings.Contains(page.String(), "abcdef1  - ") {
 		t.Errorf("want a dash for an older release, got %v and\n%s", err, page)
 	}
 }
@@ -154,7 +154,7 @@ func TestEventsPrecedeFindings(t *testing.T) {
 	if err := printStatus(&page, &page, rows, style{}); err != nil {
 		t.Fatal(err)
 	}
-	event, finding := strings.Index(page.String(), "b was paused"), strings.Index(page.String(), "a is away")
+	event, finding := strings.Index(page.String(), "b was paused"), strings.Index(page.String(), "a is unreachable")
 	if event < 0 || finding < event {
 		t.Errorf("the event must precede the finding:\n%s", page.String())
 	}

@@ -13,7 +13,7 @@ import (
 // advisedCommands are the commands that a next step asks the operator to paste.
 var advisedCommands = []string{
 	"compaction --keep 0", "alarm disarm", "du", "del PREFIX --prefix",
-	"member list", "member promote", "member remove", "member replace", "member update", "move-leader",
+	"member list", "member promote", "member remove", "member replace", "member update", "move-leader", "status --watch",
 }
 
 // WithConnection adds the connection flags of cmd to the advisedCommands, and to any further commands, in a next step.

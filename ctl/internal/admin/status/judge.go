@@ -16,6 +16,9 @@ import (
 // thousands are written meanwhile.
 const behindMax = 5000
 
+// startMember names the command of the package. Other installations have their own.
+const startMember = "start the member (systemctl start holdfast)"
+
 // judge gives each member its state, and the next step if it has a problem.
 func judge(rows []Row) {
 	shareSpace(rows)
@@ -30,6 +33,7 @@ func judge(rows []Row) {
 		default:
 			r.judgeSilent(rows, majority && hasQuorum(rows))
 		}
+		r.Note = namePeers(r.Note, rows)
 		if conflict := timingConflict(rows); conflict != "" && majority && (r.State == "leaderless" || r.State == "stalled") {
 			r.Next = conflict + "; " + timingAdvice + "\n" + r.Next
 		}
@@ -41,6 +45,7 @@ func judge(rows []Row) {
 		}
 	}
 	noticeQuota(rows)
+	noticeSlowDisks(rows)
 }
 
 // set gives the row a state, and the advice for the condition that causes the state.
@@ -230,16 +235,16 @@ func (r *Row) judgeSilent(rows []Row, quorum bool) {
 			r.Next = "test that machine's memory, and start the other members: this member can be replaced only while they have a quorum"
 		}
 	case errors.Is(r.Problem, conn.ErrSilent):
-		r.State, r.Next = "waiting", "check the member's log for the cause"
+		r.State, r.Next = "waiting", "check the member's log for the cause (journalctl -u holdfast)"
 	case r.Member == nil:
-		r.Next = "start the member, or correct --endpoints"
+		r.Next = startMember + ", or correct --endpoints"
 	case quorum && slices.ContainsFunc(rows, r.linkedWith):
 		r.outOfReach = true
 		r.Next = "the member is connected to its peers, so it runs: add an address at which this machine reaches it to --endpoints, or correct its --advertise-client-urls"
 	case !quorum:
-		r.Next = "start the member: the cluster is unavailable without a quorum\nif too many machines or disks are lost: see holdfast recover --help"
+		r.Next = startMember + ": the cluster is unavailable without a quorum\nif too many machines or disks are lost: see holdfast recover --help"
 	default:
-		r.Next = fmt.Sprintf("start the member; if its machine or disk is lost: holdfast member replace %s", cli.Quoted(name))
+		r.Next = startMember + "\nif its machine or disk is lost: holdfast member replace " + cli.Quoted(name)
 	}
 }
 

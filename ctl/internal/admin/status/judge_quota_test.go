@@ -40,7 +40,7 @@ func TestQuotaAdvice(t *testing.T) {
 		"full of current keys":        {all: []edit{using(990, 100), ofA}, want: "(holdfast du)"},
 		"another one is down":         {all: []edit{using(990, 900), ofA}, c: down, want: resumes},
 		"the owner is down":           {all: []edit{using(990, 900), ofC}, c: down, want: disarm},
-		"one owner is down":           {all: []edit{using(990, 900), ofA, ofC}, c: down, want: "a is full: alarm NOSPACE: the cluster refuses writes; 990 B of the 1000 B quota is used (99%), of which 900 B is history → discard the history: holdfast compaction " + disarm},
+		"one owner is down":           {all: []edit{using(990, 900), ofA, ofC}, c: down, want: "a is out of space: alarm NOSPACE: the cluster refuses writes; 990 B of the 1000 B quota is used (99%), of which 900 B is history → discard the history: holdfast compaction " + disarm},
 		"the owner never disarms":     {all: []edit{using(990, 900), ofC}, c: func(r *Row) { r.Space.DisarmBelow = 0 }, want: disarm},
 		"member 0":                    {all: []edit{using(990, 900), noting("alarm:NOSPACE")}, want: disarm},
 		"room, and the owner is down": {all: []edit{using(100, 0), ofC}, c: down, want: "→ the data fits: holdfast alarm disarm"},

@@ -165,7 +165,7 @@ func TestStatusShowsTextOnly(t *testing.T) {
 	if err := printStatus(&page, &page, rows, style{}); err != nil {
 		t.Fatal(err)
 	}
-	if text := page.String(); strings.ContainsRune(text, '\x1b') || !strings.Contains(text, `a\x1b[2J\n is away: x; y`) || strings.Count(text, "\n") != 7 {
+	if text := page.String(); strings.ContainsRune(text, '\x1b') || !strings.Contains(text, `a\x1b[2J\n is unreachable: x; y`) || strings.Count(text, "\n") != 8 {
 		t.Errorf("%q", text)
 	}
 }

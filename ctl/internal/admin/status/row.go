@@ -50,6 +50,9 @@ type Row struct {
 	Pause        *reason.Pause        `json:"pause,omitempty"`
 	// Release is empty without a report.
 	Release string `json:"release,omitempty"`
+	// Sync and Commit are zero for etcd and release 0.11, and without a recent write.
+	Sync   reason.Latency `json:"sync_latency,omitzero"`
+	Commit reason.Latency `json:"commit_latency,omitzero"`
 	// LeaderPriority is nil without a report.
 	LeaderPriority *int `json:"leader_priority,omitempty"`
 
@@ -168,6 +171,7 @@ func (r *Row) addReport(report *reason.Report) {
 	r.Connections, r.LeaderPriority = report.Connections, report.LeaderPriority
 	r.Certificates, r.LeaderChange, r.Pause = report.Certificates, report.LeaderChange, report.Pause
 	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
+	r.Sync, r.Commit = report.Sync, report.Commit
 	if report.Serving {
 		r.usedBytes, r.Space = &report.Bytes, report.Space
 	}

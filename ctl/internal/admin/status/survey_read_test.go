@@ -81,7 +81,7 @@ func TestStatusNeedsLinearizableRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			command := "status --endpoints " + c.member.start(t)
 			if c.stalled {
-				expectRun(t, command, cli.ExitUnavailable, "is stalled: a linearizable read fails", "request timed out", "1 of 1 members can't serve")
+				expectRun(t, command, cli.ExitUnavailable, "is unhealthy: a linearizable read fails", "request timed out", "1 of 1 members can't serve")
 			} else {
 				expectRun(t, command, 0, " ok ")
 			}

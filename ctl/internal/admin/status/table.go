@@ -44,13 +44,13 @@ func TerminalWidth(w io.Writer) int {
 	return width
 }
 
-var statusHeadings = []string{"ENDPOINT", "NAME", "ID", "ROLE", "STATE", "TERM", "INDEX", "APPLIED", "REVISION", "SIZE", "CLUSTER", "LINEAGE", "RELEASE"}
+var statusHeadings = []string{"ENDPOINT", "NAME", "ID", "ROLE", "STATE", "TERM", "INDEX", "APPLIED", "REVISION", "SIZE", "CLUSTER", "LINEAGE", "RELEASE", "FSYNC", "COMMIT"}
 
 // A narrow terminal loses the columns on which the members agree, and then the other columns, each in the order given
 // here. A difference of clusters or lineages is an emergency, so those columns stay longest. NAME, ROLE and STATE always stay.
 var (
-	omitIfEqual     = []string{"LINEAGE", "CLUSTER", "ID", "APPLIED", "INDEX", "TERM", "SIZE", "RELEASE", "REVISION", "ENDPOINT"}
-	omitIfDifferent = []string{"ID", "APPLIED", "INDEX", "SIZE", "TERM", "REVISION", "ENDPOINT", "RELEASE", "LINEAGE", "CLUSTER"}
+	omitIfEqual     = []string{"LINEAGE", "CLUSTER", "ID", "APPLIED", "INDEX", "TERM", "SIZE", "RELEASE", "REVISION", "COMMIT", "FSYNC", "ENDPOINT"}
+	omitIfDifferent = []string{"ID", "APPLIED", "INDEX", "SIZE", "TERM", "COMMIT", "FSYNC", "REVISION", "ENDPOINT", "RELEASE", "LINEAGE", "CLUSTER"}
 )
 
 const columnGap = 2
@@ -62,6 +62,7 @@ func cellsOf(r *Row) map[string]string {
 		"TERM": "-", "INDEX": "-", "APPLIED": "-", "REVISION": "-", "SIZE": "-",
 		"CLUSTER": cli.Visible(cmp.Or(r.Cluster, "-")), "LINEAGE": cli.Visible(cmp.Or(r.Lineage, "-")), "RELEASE": cli.Visible(cmp.Or(r.Release, "-")),
 	}
+	cells["FSYNC"], cells["COMMIT"] = r.Sync.P99(), r.Commit.P99()
 	if r.Term != 0 { // otherwise the member has reported no progress
 		cells["TERM"], cells["INDEX"], cells["APPLIED"] = fmt.Sprint(r.Term), fmt.Sprint(r.Index), fmt.Sprint(r.Applied)
 		cells["REVISION"], cells["SIZE"] = fmt.Sprint(r.Revision), cli.BytesText(r.DBBytes)
@@ -120,6 +121,11 @@ func (t *statusTable) fit(width int) {
 		if i := slices.Index(t.headings, heading); i >= 0 && t.width() > width {
 			t.headings = slices.Delete(t.headings, i, i+1)
 			*omitted = append(*omitted, heading)
+		}
+	}
+	for _, heading := range []string{"COMMIT", "FSYNC"} { // etcd and idle members report no latency
+		if !slices.ContainsFunc(t.rows, func(r Row) bool { return cellsOf(&r)[heading] != "-" }) {
+			omit(heading, &t.equal)
 		}
 	}
 	for _, heading := range omitIfEqual {

@@ -30,7 +30,7 @@ func tableLines(t *testing.T, rows []Row, width int) []string {
 func TestTableFitsEveryWidth(t *testing.T) {
 	rows := threeRows()
 	whole := tableLines(t, rows, 0)
-	if len(strings.Fields(whole[0])) != 13 || !strings.Contains(whole[1], " n3 ") || len(whole) != 5 {
+	if len(strings.Fields(whole[0])) != 15 || !strings.Contains(whole[1], " n3 ") || len(whole) != 5 {
 		t.Fatalf("a pipe must get all columns in the order of the rows:\n%s", strings.Join(whole, "\n"))
 	}
 	for width := 25; width < 200; width++ {

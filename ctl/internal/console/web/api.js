@@ -24,9 +24,10 @@
  * @typedef {{id: string, remaining: number, granted: number, keys: LeasedKey[], more: boolean}} Lease
  * @typedef {{exists: boolean, count: number, keys: string[], locks: LeasedKey[], digest: string}} Revocation
  * @typedef {{name: string, kind: string, queue: LeasedKey[], count: number, note: string}} Lock
+ * @typedef {{count: number, median_seconds: number, p99_seconds: number}} Latency
  * @typedef {{endpoint: string, name?: string, id?: string, role: string, state: string, term?: number, revision?: number,
  *   db_bytes?: number, used_bytes?: number, quota?: number, lag?: number, release?: string, leader_priority?: number,
- *   responds: boolean, notices?: {code: string, text: string, next: string}[]}} Member
+ *   sync_latency?: Latency, commit_latency?: Latency, responds: boolean, notices?: {code: string, text: string, next: string}[]}} Member
  * @typedef {{problem: boolean, headline: string, cause: string, next: string}} Finding
  * @typedef {{name: string, state: string, measurements: string, resetting: boolean}} Link
  * @typedef {{members: Member[] | null, links: Link[] | null, findings: Finding[] | null, alarms: string[] | null,

@@ -2,7 +2,7 @@
 
 import {call} from "./api.js";
 import {banner, byId, bytes, figure, gauge, h, nearQuota, table, update} from "./dom.js";
-import {healthOf, showHealth, showUnknownHealth} from "./health.js";
+import {hasNotice, healthOf, showHealth, showUnknownHealth} from "./health.js";
 import {every, Task} from "./live.js";
 
 /** @typedef {import("./api.js").Member} Member */
@@ -28,10 +28,11 @@ const task = new Task(async signal => {
         fullest?.quota ? `${(100 * usage(fullest)).toFixed(1)}% of the ${bytes(fullest.quota)} quota` : undefined),
       figure("alarms", "Alarms", alarms.join(", ") || (responding ? "none" : "unknown"), alarms.length > 0)),
     findings.length > 0 && h("div", {id: "findings", class: "stack"}, ...findings.map(findingView)),
-    h("div", {id: "members"}, table(["Member", "Role", "State", "Term", "Revision", "Lag", "Size", "Release"], members.map(memberRow))),
+    h("div", {id: "members"}, table(["Member", "Role", "State", "Term", "Revision", "Lag", "Size", "Fsync p99", "Commit p99", "Release"], members.map(memberRow))),
     links.length > 0 && h("div", {id: "links", class: "card"}, h("span", {class: "hint"}, "Links"), ...links.map(linkView)),
     overview.events && h("div", {id: "events", class: "card"}, h("p", {class: "hint"}, "Events"), ...overview.events.map(line => h("p", {}, line))),
     h("p", {id: "surveyed", class: "hint"}, `Surveyed at ${new Date().toLocaleTimeString()}. Lag is the number of log entries that a member has yet to apply, compared with the most advanced member.`,
+      " Fsync and commit latency cover the last five minutes; a commit is a write of the member's own clients.",
       members.some(m => m.used_bytes !== undefined) && " Size counts against the quota; holdfast status adds 20 KiB, the size of etcd's empty file."));
 }, failure => {
   showUnknownHealth(failure);
@@ -84,8 +85,25 @@ function memberRow(m, _index, members) {
     [String(m.revision ?? "–")],
     [m.lag === undefined ? "–" : m.lag.toLocaleString("en")],
     m.term ? [bytes(sizeOf(m)), ...m.quota ? [` of ${bytes(m.quota)}`, gauge(usage(m), usage(m) >= nearQuota)] : []] : ["–"],
+    latencyCell(m.sync_latency, hasNotice(m, "disk-slow")),
+    latencyCell(m.commit_latency, false),
     [m.release || h("span", {title: "Unknown: the member is down, or runs etcd"}, "–")],
   ]};
+}
+
+/**
+ * @param {import("./api.js").Latency | undefined} latency
+ * @param {boolean} slow
+ */
+function latencyCell(latency, slow) {
+  if (!latency) return [h("span", {title: "No recent write, or the member doesn't report its latency"}, "–")];
+  return [h("span", {class: slow ? "warn" : ""}, milliseconds(latency.p99_seconds), slow && ", slow disk"),
+    h("span", {class: "hint"}, `median ${milliseconds(latency.median_seconds)}`)];
+}
+
+/** @param {number} seconds */
+function milliseconds(seconds) {
+  return `${(1000 * seconds).toFixed(seconds < 0.01 ? 1 : 0)}\u00a0ms`;
 }
 
 export function showCluster() {

@@ -19,10 +19,19 @@ export function healthOf({verdict, login, members, findings, links}) {
   }
   if (login) return {tone: "warn", label: "Login rejected", sentence: `The cluster rejects the console's login, so only the members' public reports are shown: ${login}`};
   const subject = findings?.some(finding => finding.problem) ? "a member"
-    : members?.some(m => m.notices?.some(notice => notice.code === "quota-near")) ? "its quota"
+    : members?.some(m => hasNotice(m, "quota-near")) ? "its quota"
+    : members?.some(m => hasNotice(m, "disk-slow")) ? "a slow disk"
     : links?.some(link => link.state !== "direct" || link.resetting) ? "a link" : "";
   return subject ? {tone: "warn", label: "Needs attention", sentence: `The cluster serves clients, but ${subject} needs attention.`}
     : {tone: "good", label: "Healthy", sentence: "The cluster is healthy."};
+}
+
+/**
+ * @param {import("./api.js").Member} member
+ * @param {string} code
+ */
+export function hasNotice(member, code) {
+  return member.notices?.some(notice => notice.code === code) ?? false;
 }
 
 /** @param {Health} health */
