@@ -70,26 +70,66 @@ func (s *starter) expectedBy(caller transport.Hello) bool {
 	return caller.To == s.cfg.Member || slices.ContainsFunc(s.host.Survey(strings.Split(caller.URLs, ",")), listsName)
 }
 
-// checkSoleVoter returns an error if this disk makes its member the only voter, but a listed peer has committed entries that
-// the disk lacks. The disk is then a copy from before the cluster grew, and would serve before any peer could refuse it.
-func (s *starter) checkSoleVoter() error {
-	alone := func(c raft.Configuration) bool {
-		return c.Quorum(func(id raft.NodeID) bool { return id == s.cfg.Member })
-	}
+// openAndListen opens the replica. A disk that makes its member the only voter may be a copy from before the cluster
+// grew, and would serve before any peer could refuse it. Such a member therefore listens for peers while its data loads.
+func (s *starter) openAndListen() error {
 	known, _ := wal.LastKnown(s.fs, s.cfg.LogDir)
-	if len(s.set.Others) == 0 || !alone(known) {
+	if !s.result.HadData || s.result.Forced || !s.isSoleVoter(known) {
+		return s.openReplica()
+	}
+	listenUntil := s.host.Now()
+	if s.set.MayHavePeers {
+		stop, err := s.host.Listen(Waiting{Response: Response{Err: ErrNoQuorum}})
+		if err != nil {
+			return err
+		}
+		defer stop()
+		listenUntil += callersTimeout
+	}
+	if err := s.openReplica(); err != nil {
+		return err
+	}
+	if err := s.checkSoleVoter(listenUntil); err != nil {
+		return errors.Join(err, s.result.Replica.Close())
+	}
+	return nil
+}
+
+func (s *starter) isSoleVoter(c raft.Configuration) bool {
+	return c.Quorum(func(id raft.NodeID) bool { return id == s.cfg.Member })
+}
+
+// checkSoleVoter returns an error, and fences the disk, if the open member is the only voter, but a peer has committed
+// entries that the disk lacks. The peers are the listed members, and those that call before the given time.
+func (s *starter) checkSoleVoter(listenUntil time.Duration) error {
+	st := s.result.Replica.Core.Status() // the superblock may lag behind the WAL
+	own := HistoryOf(&st)
+	// A rejoined member that is catching up replays the configurations of its earlier disk.
+	if !s.isSoleVoter(st.Config.Config) || !slices.Contains(own.Bound, own.Disk) || own.Lineage == 0 {
 		return nil
 	}
-	for i, r := range s.host.Survey(s.set.Others) {
-		if r.History == nil || r.History.Lineage == 0 {
-			continue
+	check := func(url string, peer *History) error {
+		if peer == nil || peer.Lineage != own.Lineage || peer.Commit.Index <= st.Last {
+			return nil
 		}
-		st, err := s.storedStatus() // the superblock may lag behind the WAL; replica.Open reports an error
-		own := HistoryOf(&st)
-		// A rejoined member that is catching up replays the configurations of its earlier disk.
-		wasAlone := err == nil && alone(st.Config.Config) && slices.Contains(own.Bound, own.Disk)
-		if wasAlone && own.Lineage == r.History.Lineage && st.Last < r.History.Commit.Index {
-			return fmt.Errorf("%w: %s has committed entry %d, but %s ends at entry %d", replica.ErrStateLost, s.set.Others[i], r.History.Commit.Index, s.cfg.Dir, st.Last)
+		s.addCalled(strings.Split(url, ","))
+		s.result.Replica.Fence(peer.Commit)
+		return fmt.Errorf("%w: %s has committed entry %d, but %s ends at entry %d", replica.ErrStateLost, url, peer.Commit.Index, s.cfg.Dir, st.Last)
+	}
+	for i, r := range s.host.Survey(s.set.Others) {
+		if err := check(s.set.Others[i], r.History); err != nil {
+			return err
+		}
+	}
+	if rest := listenUntil - s.host.Now(); rest > 0 {
+		if err := s.host.Sleep(rest); err != nil {
+			return err
+		}
+	}
+	for _, caller := range s.host.Callers() {
+		history, _ := DecodeHistory(caller.History) // nil if malformed
+		if err := check(caller.URLs, history); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -216,11 +216,8 @@ func TestFounderTakesPartAfterItsDataIsSetAside(t *testing.T) {
 
 // The disk is a copy from the time when its member was the only voter.
 func TestSoleVoterAsksListedPeers(t *testing.T) {
-	alone := boundConfig(7, raft.Lineage{ID: 7, Index: 1})
-	alone.Members = alone.Members[:1]
-	log := testLog{}.add(configEntry(1, alone), 5)
-	grown := slices.Clone(log).add(configEntry(1, boundConfig(7, alone.Lineage)), 10)
-	other := boundConfig(8, alone.Lineage)
+	log, grown := aloneAndGrown()
+	other := boundConfig(8, raft.Lineage{ID: 7, Index: 1})
 	other.Members = other.Members[:1]
 	earlierDisk := slices.Clone(log).add(configEntry(1, other), 6)
 	for name, c := range map[string]struct {
@@ -235,5 +232,61 @@ func TestSoleVoterAsksListedPeers(t *testing.T) {
 		if _, err := startOnVolumes(newRepairHost(t, []storedMember{committed(c.peer)}), fs, "http://n2"); !errors.Is(err, c.want) {
 			t.Errorf("%s: the start returned %v, want %v", name, err, c.want)
 		}
+	}
+}
+
+// aloneAndGrown returns the log of a sole voter, and the log of its cluster after two members were added.
+func aloneAndGrown() (alone, grown testLog) {
+	config := boundConfig(7, raft.Lineage{ID: 7, Index: 1})
+	config.Members = config.Members[:1]
+	alone = testLog{}.add(configEntry(1, config), 5)
+	return alone, slices.Clone(alone).add(configEntry(1, boundConfig(7, config.Lineage)), 10)
+}
+
+// loadingHost stands in for a slow replica.Open: the time passes in the survey that follows that call.
+type loadingHost struct {
+	*dialedHost
+	loading time.Duration
+}
+
+func (h *loadingHost) Survey(urls []string) []Response {
+	h.now, h.loading = h.now+h.loading, 0
+	return h.repairHost.Survey(urls)
+}
+
+// The settings list no peer, so only a caller can show that the disk is a copy from before the cluster grew.
+func TestSoleVoterListensForItsCluster(t *testing.T) {
+	alone, _ := aloneAndGrown()
+	later := raft.EntryID{Term: 1, Index: 99}
+	for name, c := range map[string]struct {
+		from, loading time.Duration
+		caller        History
+		defaultURL    bool
+		want          error
+		took          time.Duration
+	}{
+		"a peer at the end of its pause": {from: time.Second, caller: History{Lineage: 7, Commit: later}, want: errStillWaiting},
+		"a peer of another lineage":      {caller: History{Lineage: 8, Commit: later}, took: time.Second},
+		"a lagging learner":              {caller: History{Lineage: 7, Commit: raft.EntryID{Term: 1, Index: 2}}, took: time.Second},
+		"a short load":                   {from: time.Hour, loading: 300 * time.Millisecond, took: time.Second},
+		"a long load":                    {from: time.Hour, loading: 3 * time.Second, took: 3 * time.Second},
+		"the default peer URL":           {from: time.Hour, defaultURL: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fs, set := committed(alone).store(t, 1), Settings{URLs: []string{"http://n1"}, MayHavePeers: !c.defaultURL}
+			caller := transport.Hello{To: 1, URLs: "http://n2", History: c.caller.Encode()}
+			host := &loadingHost{&dialedHost{repairHost: newRepairHost(t, nil), from: c.from, caller: caller}, c.loading}
+			_, err := Start(host, set, repairConfig(fs, 1))
+			if !errors.Is(err, c.want) || err == nil && host.now != c.took {
+				t.Fatalf("the start returned %v after %v, want %v", err, host.now, c.want)
+			}
+			if c.want == nil {
+				return
+			}
+			nobody := &dialedHost{repairHost: host.repairHost, from: time.Hour}
+			if _, err := Start(nobody, set, repairConfig(fs, 1)); !errors.Is(err, replica.ErrStateLost) {
+				t.Fatalf("a restart without the peer returned %v", err)
+			}
+		})
 	}
 }

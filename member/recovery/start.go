@@ -147,14 +147,8 @@ func (s *starter) open() error {
 		if err := s.checkFiles(); err != nil {
 			return err
 		}
-		if err := s.checkSoleVoter(); err != nil {
-			return err
-		}
 	}
-	err := s.retryWhileDiskFull(func() (err error) {
-		s.result.Replica, err = replica.Open(s.cfg)
-		return err
-	})
+	err := s.openAndListen()
 	// ErrIdentity shows that the superblock has become readable, and holds other IDs than the flags gave. Adopt the
 	// stored IDs and try again.
 	if s.unidentified && errors.Is(err, replica.ErrIdentity) && s.reopened < reopenedMax {
@@ -173,6 +167,13 @@ func (s *starter) open() error {
 		return errors.Join(err, s.result.Replica.Close())
 	}
 	return nil
+}
+
+func (s *starter) openReplica() error {
+	return s.retryWhileDiskFull(func() (err error) {
+		s.result.Replica, err = replica.Open(s.cfg)
+		return err
+	})
 }
 
 // identify determines the member and cluster IDs. It takes them from an accepted request to rejoin, from the disk,

@@ -74,6 +74,14 @@ func (c *Core) fenceAndExit(own raft.HighWaterMark, err error, out *Output) {
 	out.Events = append(out.Events, highWaterMarksEvent{Peers: append([]raft.HighWaterMark{own}, list...), Fenced: err})
 }
 
+// Fence marks the disk of a member that hasn't run yet as rolled back, because a peer has committed an entry that the
+// disk lacks. The caller must call Close next, which makes the record durable (see Core.fenceAndExit).
+func (r *Replica) Fence(committed raft.EntryID) {
+	rec := r.Recovered()
+	own := raft.HighWaterMark{ID: r.Core.cfg.Member, Boot: rec.Boot, Term: committed.Term, Match: committed.Index}
+	r.Log.wal.SetPeers(append([]raft.HighWaterMark{own}, rec.Peers...))
+}
+
 // savedMarks tracks which version of the high-water marks the core has sent to the log actor for saving. A high-water mark
 // ([raft.HighWaterMark]) is the most advanced state that this member has seen of a peer.
 type savedMarks struct {

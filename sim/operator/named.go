@@ -25,6 +25,10 @@ var named = []struct{ name, text string }{
 	{"founder-emptied", "grown: wipe 1; complete all"},
 	{"founder-emptied-alone", "grown: stop 2,3; wipe 1; start 2,3; refuses 1; complete 2,3; set-aside 1; complete all"},
 	{"founder-emptied-without-quorum", "grown: stop 3; wipe 1; refuses 1; stop 2; restart 1; refuses 1; start 2,3; complete all"},
+	// The first member returns to a copy from before the growth.
+	{"founder-reverted", "alone: add 2; add 3; revert 1; complete all"},
+	{"founder-reverted-undialable-peers", "alone no-relay: add 2; add 3; stop 1; block 1>2,1>3; revert 1; start 1; complete 2,3"},
+	{"founder-reverted-without-quorum", "alone: add 2; add 3; stop 3; revert 1; refuses 1; stop 2; restart 1; refuses 1; start 2,3; complete all"},
 	{"set-aside-interrupted", "fresh: set-aside-killed 3; complete all"},
 	{"force-flag-left", "fresh: stop all; force 1; restart 1; add 2; add 3; stop all; start 1; start all; restart 1; serves all"},
 	{"force-refused", "fresh: force 1; complete all"},

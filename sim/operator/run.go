@@ -78,8 +78,11 @@ func (w *world) build() {
 	for n := 1; n <= s.members+spareMachines; n++ {
 		w.machines = append(w.machines, &machine{w: w, number: n, name: fmt.Sprint("n", n), url: fmt.Sprint("http://n", n), volume: newVolume()})
 	}
-	founders := firstN(s.members)
-	if s.start == grown {
+	founders, added := firstN(s.members), targets(0)
+	switch s.start {
+	case grown:
+		founders, added = only(1), founders&^only(1)
+	case alone:
 		founders = only(1)
 	}
 	for _, m := range w.pick(founders) {
@@ -90,7 +93,7 @@ func (w *world) build() {
 		w.killLastFounder()
 	}
 	w.awaitVotes(all)
-	for _, m := range w.pick(firstN(s.members) &^ founders) {
+	for _, m := range w.pick(added) {
 		m.add()
 		w.supervise()
 		w.awaitVotes(all)

@@ -30,9 +30,14 @@ const (
 	fresh = "fresh" // all members founded the cluster together
 	grown = "grown" // member 1 lists only itself, and the others were added
 	late  = "late"  // the last founder has voted, and was killed before the first entry reached it
+	alone = "alone" // member 1 lists only itself, and is the only member so far
 )
 
-var starts = []string{fresh, grown, late}
+var (
+	// starts are the start states of the enumerated and the random sequences.
+	starts    = []string{fresh, grown, late}
+	allStarts = []string{fresh, grown, late, alone}
+)
 
 // step is an action, and the time until the next step.
 type step struct {
@@ -140,8 +145,8 @@ func Parse(text string) (Sequence, error) {
 }
 
 func parseHead(words []string) (Sequence, error) {
-	if len(words) == 0 || !slices.Contains(starts, words[0]) {
-		return Sequence{}, fmt.Errorf("the sequence has no start state: begin with one of %s", strings.Join(starts, ", "))
+	if len(words) == 0 || !slices.Contains(allStarts, words[0]) {
+		return Sequence{}, fmt.Errorf("the sequence has no start state: begin with one of %s", strings.Join(allStarts, ", "))
 	}
 	s := Sequence{start: words[0], members: 3}
 	for _, word := range words[1:] {

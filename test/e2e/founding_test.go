@@ -87,6 +87,23 @@ func TestEmptiedFirstMemberRejoins(t *testing.T) {
 	o.expect(first, "real")
 }
 
+// The copy makes its member the only voter, and the settings list no peer.
+func TestFirstMemberOnOldCopyRejoins(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 1)
+	first := c.Members[0]
+	o.put(first, "old")
+	o.do(first.Stop(poll.Limit))
+	o.do(os.CopyFS(first.DataDir+".volume", os.DirFS(first.DataDir)))
+	o.do(first.Restart(patient(t)))
+	o.grow(c, 3)
+	o.put(first, "new")
+	o.do(first.Stop(poll.Limit))
+	o.remount(first)
+	o.expect(first, "new")
+	o.expectLogged(first, "has committed entry")
+}
+
 func TestEmptiedFirstMemberOfTwoWaitsForRecover(t *testing.T) {
 	t.Parallel()
 	o, c := drill{t}, startCluster(t, 1)
