@@ -87,6 +87,10 @@ type Config struct {
 	// and the voters' disks, and Propose returns ErrNotReady until that entry is committed. If Lineages
 	// is set, the driver must store and restore the Stamps fields of SnapshotMeta and DiskState.
 	Lineages bool
+	// FoundingVotes, if positive, is how many votes the first election needs with Lineages, in place of every voter's.
+	// The election still needs a quorum. The first entry then records only the disks that the leader has seen, and
+	// that many empty disks can found a second cluster while the other voters are unreachable.
+	FoundingVotes int
 	// RevisionFloor is the lowest revision at which this member's state machine may continue after the
 	// cluster was restored from a backup. Raft does not interpret the value. If this member becomes the
 	// restored cluster's first leader, it records at least this value in Lineage.RevisionFloor.

@@ -324,7 +324,8 @@
 //
 //   - With Config.Lineages, only all voters together elect the first leader. That
 //     leader's first entry records the [Lineage] and every voter's incarnation, and
-//     no command is accepted before the lineage is committed.
+//     no command is accepted before the lineage is committed. Config.FoundingVotes
+//     lowers the number of those voters.
 //   - A member votes only for a log that contains every entry that a reachable
 //     peer knows to be committed, and ignores a leader whose term is older than
 //     such an entry. After startup it waits briefly for its peers' reports.

@@ -46,7 +46,8 @@ func (n *Node) awaitsLineage() bool {
 }
 
 // founding reports whether an election of this member would found a cluster. Such an election needs the vote of every
-// voter. A majority of empty disks may have lost its data, and only the remaining voters can show that.
+// voter, unless Config.FoundingVotes is set. A majority of empty disks may have lost its data, and only the remaining
+// voters can show that.
 func (n *Node) founding() bool { return n.cfg.Lineages && n.log.last() == 0 }
 
 // beginLineage makes the cluster's [Lineage] a new leader's first entry, if the cluster has none. The entry changes no
@@ -112,8 +113,9 @@ func (s Status) Votes() bool {
 	return ok && m.Incarnation == s.Incarnation && m.Voter && (m.OldVoter || !c.Joint())
 }
 
-// lacksFounder reports whether the election would found a cluster, and b lacks a voter's vote (see founding).
+// lacksFounder reports whether the election would found a cluster, and b lacks a needed vote (see founding).
 func (n *Node) lacksFounder(b *ballot) bool {
 	absent := func(m Member) bool { return m.votes() && !slices.Contains(b.granted, m.ID) }
-	return n.founding() && slices.ContainsFunc(n.config().Members, absent)
+	enough := n.cfg.FoundingVotes > 0 && len(b.granted) >= n.cfg.FoundingVotes
+	return n.founding() && !enough && slices.ContainsFunc(n.config().Members, absent)
 }

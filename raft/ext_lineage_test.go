@@ -52,6 +52,25 @@ func TestFoundingNeedsEveryVoter(t *testing.T) {
 	wantRole(t, n, Leader, "all votes")
 }
 
+func TestFoundingVotes(t *testing.T) {
+	for votes, want := range map[int]int{1: 3, 3: 3, 4: 4, 9: 5} {
+		n := witness(t, func(cfg *Config, d *DiskState) {
+			cfg.Lineages, cfg.FoundingVotes = true, votes
+			*d = DiskState{Snapshot: SnapshotMeta{Config: ConfigAt{Config: conf("1v", "2v", "3v", "4v", "5v")}}}
+		})
+		n.Campaign()
+		grant(n, RequestPreVoteReply, 1, 2, 3, 4, 5)
+		granted := 1
+		for granted < 5 && n.Role() != Leader {
+			granted++
+			grant(n, RequestVoteReply, 1, NodeID(granted))
+		}
+		if n.Role() != Leader || granted != want {
+			t.Errorf("FoundingVotes=%d: %v after %d votes, want a leader after %d", votes, n.Role(), granted, want)
+		}
+	}
+}
+
 func TestLateVotesFoundOnlyTogether(t *testing.T) {
 	n := founder(t)
 	n.Campaign()

@@ -187,7 +187,7 @@ func (s *Server) run() {
 	s.work.Go(s.watchCertificates)
 	s.work.Go(s.becomeReady)
 	s.work.Go(func() { s.member.WatchStart(s.ready, s.stopping) })
-	s.work.Go(func() { s.member.AskPeers(s.memberClient().Members) })
+	s.work.Go(func() { s.member.AskPeers(s.memberClient().Members, s.memberClient().KnownMembers) })
 	s.work.Go(s.reportRejoined)
 	s.work.Go(s.followSnapshots)
 	s.work.Go(s.forgetWrongState)

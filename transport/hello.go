@@ -245,6 +245,8 @@ func CheckHello(self, peer Hello) *Refusal {
 	case peer.Version < ProtocolVersionMin:
 		return refuse(RefusedVersion, "protocol version %d is too old, member %v supports %d to %d",
 			peer.Version, self.From, ProtocolVersionMin, self.Version)
+	case peer.Cluster != self.Cluster && peer.Durable.Index == 0 && self.Durable.Index == 0:
+		return refuse(RefusedCluster, "member %v belongs to cluster %x, not to %x, and neither member has data: their --initial-cluster or --initial-cluster-token differs", self.From, self.Cluster, peer.Cluster)
 	case peer.Cluster != self.Cluster:
 		return refuse(RefusedCluster, "member %v belongs to cluster %x, not to %x; if one of the clusters was recovered, join it with `holdfast recover --set-aside`", self.From, self.Cluster, peer.Cluster)
 	case peer.To != self.From:

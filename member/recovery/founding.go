@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Raft founds a cluster only with the vote of every founder (raft.Config.Lineages). This file has the cases in which
-// the list of founders is outdated: the cluster has grown since, or a founder will never start.
+// Raft founds a cluster only with the vote of every founder, by default (raft.Config.Lineages). This file has the
+// cases in which the list of founders is outdated: the cluster has grown since, or a founder will never start.
 
 // callersTimeout is the longest pause between two dials of a running peer.
 const callersTimeout = time.Second
@@ -135,12 +135,17 @@ func (s *starter) checkSoleVoter(listenUntil time.Duration) error {
 	return nil
 }
 
+// Unfounded reports whether the WAL's superblock describes one of several founders that has received no entry.
+func Unfounded(fs disk.FS, logDir string) bool {
+	founders, last := wal.LastKnown(fs, logDir)
+	return last.Index == 0 && len(founders.Members) > 1 && founders.Lineage == raft.Lineage{}
+}
+
 // DropUnfounded deletes the WAL of a founder that has never received an entry, if that WAL was created for another
 // cluster than the given one. The next start then follows the new list of founders. DropUnfounded reports whether it has
 // deleted the WAL.
 func DropUnfounded(fs disk.FS, dir, logDir string, cluster uint64) (dropped bool, err error) {
-	founders, last := wal.LastKnown(fs, logDir)
-	if last.Index > 0 || len(founders.Members) < 2 || founders.Lineage != (raft.Lineage{}) {
+	if !Unfounded(fs, logDir) {
 		return false, nil
 	}
 	lock, err := wal.Lock(fs, logDir)

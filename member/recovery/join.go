@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -79,10 +78,9 @@ func (s *starter) tryJoin() error {
 	case errors.As(err, new(settingsMismatch)):
 		return fmt.Errorf("%w\n%s", err, s.advise(err))
 	case errors.Is(err, ErrNoQuorum):
-		text := s.cfg.LogDir + " is empty, and the cluster has no quorum to admit this member. If the member had data, mount its volume; " +
-			"otherwise start the other members. If a majority has lost its data, see holdfast recover --help"
-		s.host.Report(reason.Condition{Code: reason.Rejoining, Text: text})
-		return fmt.Errorf("%w\n%s", err, text)
+		c := s.explainNoQuorum()
+		s.host.Report(c)
+		return fmt.Errorf("%w\n%s", err, c.Text)
 	default:
 		return fmt.Errorf("%w\nif this member had data, mount its volume, on which the WAL is in %s; if no cluster is running yet, start all members with --initial-cluster-state=new", err, s.cfg.LogDir)
 	}
@@ -126,11 +124,7 @@ func (s *starter) joinListed(cluster uint64, members []ListedMember) error {
 // there is no such name, it returns "", along with an error if a host name doesn't resolve yet.
 func (s *starter) listedAs(urls []string) (name string, err error) {
 	urls = slices.Sorted(slices.Values(urls))
-	var names []string
-	for name := range s.set.Listed {
-		names = append(names, name)
-	}
-	slices.Sort(names)
+	names := s.set.listedNames()
 	for _, name := range names {
 		if slices.Equal(s.set.Listed[name], urls) {
 			return name, nil
@@ -144,4 +138,13 @@ func (s *starter) listedAs(urls []string) (name string, err error) {
 		err = errors.Join(err, failed)
 	}
 	return "", err
+}
+
+// listedNames returns the sorted names in --initial-cluster.
+func (set *Settings) listedNames() (names []string) {
+	for name := range set.Listed {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return names
 }

@@ -29,6 +29,10 @@ type Monitor struct {
 
 	silentDue time.Duration   // when askSilent next queries the peers that send no messages
 	reports   []replica.Event // information about peers for Raft; the next Tick returns it in Actions.Events
+
+	surveys    []survey      // the member lists of this founder's dissenters
+	surveyDue  time.Duration // when surveyDissenters next requests those lists
+	peerWaited bool          // a peer has responded that it has data, but can't start
 }
 
 // Self is the current state of the running member. The driver passes it to the methods of [Monitor].
@@ -53,6 +57,9 @@ type Actions struct {
 	// passes each successful result to [Monitor.Confirmed], and each result with the error ErrHasData to
 	// [Monitor.PeerWaits].
 	Ask []string
+	// Survey lists peer URLs that the driver must ask as Peers.Survey does. The driver passes each response to
+	// [Monitor.Surveyed].
+	Survey []string
 	// Exit, if not nil, is the error with which the member must stop.
 	Exit error
 }
@@ -95,6 +102,7 @@ func (m *Monitor) Tick(self Self) (a Actions) {
 		}
 	}
 	m.askSilent(&self, &a)
+	m.surveyDissenters(&self, &a)
 	m.checkRefusals(&self, &a)
 	return a
 }
@@ -191,10 +199,14 @@ func (m *Monitor) Conditions(self Self) (list []reason.Condition) {
 	if owner := m.addressOwner(&self.Raft); owner != 0 {
 		list = append(list, swappedDiskCondition(self.Raft.ID, owner))
 	}
+	dissent := m.describeDissent(&self.Raft)
+	if dissent != "" {
+		list = append(list, reason.Condition{Code: reason.FoundersDiffer, Text: dissent})
+	}
 	for _, r := range []Relation{Conflict, Foreign} {
 		peers := m.separatedFrom(&self, r)
 		switch {
-		case peers == "":
+		case peers == "", dissent != "":
 		case self.Raft.Leader == 0:
 			list = append(list, separationCondition(r, peers, m.dirs))
 		case r == Conflict:
@@ -233,7 +245,8 @@ func (m *Monitor) separatedFrom(self *Self, r Relation) string {
 	ids := m.refusals.from(refusalCode(r))
 	for _, c := range m.foreignPeers {
 		// Omit a peer of this cluster whose history is unknown. That peer only expected another member at this address.
-		if c.relation == r && (c.history != nil || c.hello.Cluster != m.cfg.Cluster) {
+		// Omit an empty founder of another cluster too, which has no history.
+		if c.relation == r && (c.history != nil || c.hello.Cluster != m.cfg.Cluster && c.hello.Durable.Index > 0) {
 			ids = append(ids, c.hello.From)
 		}
 	}

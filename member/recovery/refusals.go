@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/health/reason"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
@@ -118,8 +119,10 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	if self.Raft.Last == 0 || replaced {
 		timeout = refusalTimeoutShort
 	}
-	switch {
+	switch dissent := m.describeDissent(&self.Raft); {
 	case self.Now-r.since < timeout:
+	case why.Code == transport.RefusedCluster && dissent != "":
+		a.Exit = fmt.Errorf("%w: %s. Next, %s", ErrRefused, dissent, reason.AlignFounders)
 	case replaced && !m.set.NeverRejoin:
 		r.majority = false
 		// This event makes the replica exit. The next start asks the cluster to readmit this member.

@@ -44,6 +44,7 @@ func (m *Monitor) askSilent(self *Self, a *Actions) {
 // request to one of the URLs in Actions.Ask fails with ErrHasData. The next Tick reports the peer's commit position
 // to Raft.
 func (m *Monitor) PeerWaits(self Self, r Roster) {
+	m.peerWaited = true
 	if r.History == nil || r.Cluster != m.cfg.Cluster {
 		return
 	}

@@ -38,6 +38,8 @@ type Config struct {
 	// different bootstraps or restores. The driver must then send a [PeerReportEvent] for each connection, and a
 	// starting member waits for these reports before it votes.
 	Lineages bool
+	// FoundingVotes is raft.Config.FoundingVotes.
+	FoundingVotes int
 	// The store's revision is raised to at least RevisionFloor if this member becomes the first leader of a cluster that
 	// was restored from a backup, or if [StandAlone] removes a voter. The value must exceed every revision that the lost
 	// data has used.

@@ -323,7 +323,7 @@ func raftConfig(cfg *Config, rec *wal.Recovered) raft.Config {
 		reportTicks = cfg.ElectionTicks
 	}
 	return raft.Config{
-		Lineages: cfg.Lineages, ReportTicks: reportTicks, RevisionFloor: uint64(max(cfg.RevisionFloor, 0)),
+		Lineages: cfg.Lineages, FoundingVotes: cfg.FoundingVotes, ReportTicks: reportTicks, RevisionFloor: uint64(max(cfg.RevisionFloor, 0)),
 		ID: cfg.Member, Incarnation: rec.Incarnation, Boot: rec.Boot, Nonce: cfg.Rand.Uint64() | 1,
 		ElectionTicks: cfg.ElectionTicks, HeartbeatTicks: cfg.HeartbeatTicks, PeerClosedTicks: cfg.PeerClosedTick,
 		DisablePreVote: cfg.DisablePreVote, DisableCheckQuorum: cfg.DisableCheckQuorum, ElectionSpreadTicks: cfg.ElectionSpreadTicks,

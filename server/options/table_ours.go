@@ -19,6 +19,11 @@ func ourNetworkFlags() []Option {
 			"2 min between HTTP requests and 20 s for a client that reads nothing, 128 MiB per response, " +
 			"10,000 watchers per connection, 1000 concurrent requests per user, and no reverse DNS lookups when verifying peer certificates.",
 			bind: truth(func(c *server.Config) *bool { return &c.Hardened })},
+		{Name: "bootstrap-expect",
+			Help: "Number of members of --initial-cluster that found a new cluster, at least a majority; 0 means all. A majority behaves as etcd does, " +
+				"for installers that start one member at a time. That many members on empty disks then serve an empty cluster while the others are down, " +
+				"so set --initial-cluster-state=existing once the cluster runs.",
+			bind: integer(func(c *server.Config) *int { return &c.BootstrapExpect })},
 		{Name: "rejoin", Default: "auto",
 			Help: "Behavior when this member's disk is empty, damaged or an older copy. " +
 				"'auto' (the same as an empty value): a quorum of the other members readmits the member, " +

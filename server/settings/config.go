@@ -46,6 +46,8 @@ type Config struct {
 	InitialClusterState string
 	// InitialClusterToken gives clusters with equal URLs different ids.
 	InitialClusterToken string
+	// BootstrapExpect is how many members of InitialCluster found a new cluster: at least a majority, or 0 for all.
+	BootstrapExpect int
 
 	// Discovery is an etcd cluster through which the members of a new cluster find
 	// each other. It replaces InitialCluster and its token.

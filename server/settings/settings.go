@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -288,10 +289,22 @@ func (s *Settings) parseFounders() error {
 func (s *Settings) CheckFounding(same func(a, b []string) bool) error {
 	listed, own := s.PeerURLs[s.Name], URLStrings(s.AdvertisePeer)
 	if s.founding != nil || s.Existing || same(listed, own) { // a running cluster knows the URLs from MemberAdd
-		return s.founding
+		return cmp.Or(s.founding, s.CheckBootstrapExpect())
 	}
 	return fmt.Errorf("--initial-cluster has %s=%s but --initial-advertise-peer-urls is %s",
 		s.Name, strings.Join(listed, ","), strings.Join(own, ","))
+}
+
+// CheckBootstrapExpect checks --bootstrap-expect against the list of founders, once that list is known. The flag
+// counts only until the cluster is founded.
+func (s *Settings) CheckBootstrapExpect() error {
+	n, listed := s.BootstrapExpect, len(s.PeerURLs)
+	undiscovered := s.Discovers() && s.InitialCluster == ""
+	if n == 0 || s.Existing || s.founding != nil || undiscovered || n > listed/2 && n <= listed {
+		return nil
+	}
+	return fmt.Errorf("--bootstrap-expect=%d doesn't fit --initial-cluster, which lists %d: use a number from %d, a majority, to %[2]d, or remove the flag",
+		n, listed, listed/2+1)
 }
 
 // checkDiscovery refuses more than one way to list the members of a new

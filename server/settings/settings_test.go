@@ -76,3 +76,21 @@ func TestCompactionRetention(t *testing.T) {
 		}
 	}
 }
+
+func TestBootstrapExpect(t *testing.T) {
+	for _, c := range []struct {
+		expect int
+		state  string
+		valid  bool
+	}{{0, "new", true}, {3, "new", true}, {4, "new", true}, {2, "new", false}, {5, "new", false}, {-1, "new", false}, {2, "existing", true}} {
+		config := DefaultConfig()
+		config.InitialCluster = config.Name + "=" + DefaultPeerURLs + ",b=http://b:2380,c=http://c:2380,d=http://d:2380"
+		config.BootstrapExpect, config.InitialClusterState = c.expect, c.state
+		if _, err := CheckNew(config); (err == nil) != c.valid {
+			t.Errorf("%+v: %v", c, err)
+		}
+		if _, err := Check(config); err != nil {
+			t.Errorf("%+v, for a member with data: %v", c, err)
+		}
+	}
+}

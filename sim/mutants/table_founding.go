@@ -17,7 +17,7 @@ var foundingMutants = []mutant{
 		{"member/recovery/founding.go", "if !holdsNothing(fs, dir, logDir, cluster) {", "if false {"},
 	}, tests: "./member/recovery", run: "TestWaitingFounderKeepsItsDisk"},
 	{id: "167g", name: "another list of founders deletes a WAL with entries", edits: []edit{
-		{"member/recovery/founding.go", "if last.Index > 0 || ", "if false && last.Index > 0 || "},
+		{"member/recovery/founding.go", "return last.Index == 0 && ", "return (true || last.Index == 0) && "},
 		{"member/recovery/founding.go", " && found.Last == 0", ""},
 	}, tests: "./member/recovery", run: "TestDiskWithAnEntryIgnoresAnotherList"},
 	{id: "168a", name: "a URL becomes a disk's home although no peer has dialed it", edits: []edit{

@@ -74,7 +74,7 @@ func (w *world) swap(st step) {
 // restore runs `holdfast restore` with the backup, and with flags that list the first members.
 func (m *machine) restore() {
 	w := m.w
-	if m.number > w.sequence.members {
+	if m.number > w.sequence.members || w.backup == nil {
 		return
 	}
 	m.listed, m.existing, m.force = firstN(w.sequence.members), false, false

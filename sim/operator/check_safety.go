@@ -25,12 +25,15 @@ func (w *world) checkFork(p *process, e *entry) {
 	w.limits.Forked = true
 }
 
-// checkFounding runs when a lineage begins. Every founder's disk must be named, and empty disks must not ignore a peer that has data.
+// checkFounding runs when a lineage begins. Every founder's disk must be named, except with --bootstrap-expect, and
+// empty disks must not ignore a peer that has data.
 func (w *world) checkFounding(p *process, e *entry) {
 	if e.forced || e.restored {
 		return
 	}
-	if slices.ContainsFunc(e.config.Members, func(m raft.Member) bool { return m.Incarnation == 0 }) {
+	unnamed := func(m raft.Member) bool { return m.Incarnation == 0 }
+	expectsFewer := func(m *machine) bool { return m.expect > 0 }
+	if slices.ContainsFunc(e.config.Members, unnamed) && !slices.ContainsFunc(w.machines, expectsFewer) {
 		w.fail(forked, "%v founds a cluster without every founder's disk: %v", p, e.config)
 	}
 	if len(w.heads) == 0 {

@@ -181,10 +181,11 @@ func (p *process) checkConditions() {
 	mayCause := func(st step) bool {
 		return slices.Contains([]string{"wipe", "revert", "unmount", "swap", "force", "force-unattended", "restore", "recover", "set-aside", "set-aside-killed",
 			"add", "misdirect", "clone", "move", "update", "damage-entry", "damage-snapshots",
-			"revert-wal", "revert-superblock", "revert-snapshots", "overwrite"}, st.verb)
+			"revert-wal", "revert-superblock", "revert-snapshots", "overwrite", "mistype-list", "mistype-token"}, st.verb)
 	}
 	for _, c := range p.Monitor.Conditions(p.self()) {
 		p.w.logf("%v reports %v", p, c)
+		p.tell(c.String())
 		if !slices.ContainsFunc(p.w.sequence.steps, mayCause) {
 			p.w.fail(falseAlarm, "%v reports %v", p, c)
 		}

@@ -131,6 +131,9 @@ func (p *process) tick() {
 			}
 		})
 	}
+	for _, url := range actions.Survey {
+		p.host.Survey(url, func(r recovery.Response) { p.Monitor.Surveyed(url, r) })
+	}
 	p.sockets.Dismiss(2*electionTimeout, p.removed)
 	p.sockets.Tick()
 	p.saveHome(false)

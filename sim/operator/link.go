@@ -157,6 +157,9 @@ func (p *process) VetStranger(peer transport.Hello) *transport.Refusal {
 }
 
 func (p *process) Dialled(peer raft.NodeID, why *transport.Refusal) {
+	if why != nil {
+		p.tell(why.Reason)
+	}
 	p.post(p.Monitor.Dialled(p.self(), peer, why))
 }
 

@@ -37,6 +37,8 @@ type machine struct {
 
 	listed     targets // --initial-cluster; empty on a spare machine
 	existing   bool    // --initial-cluster-state=existing
+	otherToken bool    // --initial-cluster-token is mistyped
+	expect     int     // --bootstrap-expect
 	force      bool    // --force-new-cluster
 	unattended bool    // the flag stays after the next refusal, and the member stays down until a step starts it
 	vouched    bool    // --vouch-peer-url
@@ -48,6 +50,8 @@ type machine struct {
 	enabled bool // the supervisor restarts a process that has exited
 	fuse    int  // if positive, power fails at this disk change of the next process
 	process *process
+
+	messages []string // what the machine's processes have told the operator, from the start state "empty"
 }
 
 func (m *machine) String() string { return fmt.Sprint("n", m.number) }
@@ -72,9 +76,10 @@ func (m *machine) config() replica.Config {
 	c := replica.DefaultConfig()
 	c.FS, c.Dir, c.Rand = m.volume.fs, dataDir, rand.New(rand.NewPCG(w.rand.Uint64(), 0))
 	c.LogDir = w.logDir()
-	c.Member, c.Cluster = raft.NodeID(m.number), 0xc000|uint64(m.listed)
+	c.Member, c.Cluster = m.firstID(m), m.clusterID()
+	c.FoundingVotes = m.expect
 	for _, other := range w.pick(m.listed) {
-		c.Initial.Members = append(c.Initial.Members, raft.Member{ID: raft.NodeID(other.number), Voter: true, Address: other.url})
+		c.Initial.Members = append(c.Initial.Members, raft.Member{ID: m.firstID(other), Voter: true, Address: other.url})
 	}
 	c.TickMicros, c.HeartbeatTicks, c.PeerClosedTick = tick.Microseconds(), 1, 1
 	c.ElectionTicks, c.RequestTimeoutTicks, c.RemovalTicks = int(electionTimeout/tick), int(7*time.Second/tick), int(time.Minute/tick)

@@ -29,6 +29,10 @@ var named = []struct{ name, text string }{
 	{"founder-reverted", "alone: add 2; add 3; revert 1; complete all"},
 	{"founder-reverted-undialable-peers", "alone no-relay: add 2; add 3; stop 1; block 1>2,1>3; revert 1; start 1; complete 2,3"},
 	{"founder-reverted-without-quorum", "alone: add 2; add 3; stop 3; revert 1; refuses 1; stop 2; restart 1; refuses 1; start 2,3; complete all"},
+	// An installer starts one member at a time. Later, the flag doesn't let empty disks ignore a reachable peer.
+	{"ordered-start", "empty: start 1,2; refuses 1,2; expect-majority 1,2; serves 1,2; start 3; complete all; wipe 3; complete all"},
+	{"ordered-start-wiped", "empty: expect-majority all; start all; serves all; wipe 2,3; refuses all"},
+	{"founder-typo", "empty: mistype-list 3 +0s; start all; refuses all; follow-advice; serves all"},
 	{"set-aside-interrupted", "fresh: set-aside-killed 3; complete all"},
 	{"force-flag-left", "fresh: stop all; force 1; restart 1; add 2; add 3; stop all; start 1; start all; restart 1; serves all"},
 	{"force-refused", "fresh: force 1; complete all"},

@@ -217,3 +217,24 @@ func TestParseRefuses(t *testing.T) {
 		}
 	}
 }
+
+// Each founder makes one of the mistakes, or none. The founders start together, or the last one first.
+func TestFoundersFollowAdvice(t *testing.T) {
+	t.Parallel()
+	var r Runner
+	mistakes := []string{"", "mistype-list %d +0s; ", "mistype-token %d +0s; ", "set-existing %d +0s; "}
+	for combination := 1; combination < 4*4*4; combination++ {
+		steps := ""
+		for n, rest := 1, combination; n <= 3; n, rest = n+1, rest/4 {
+			steps += strings.Replace(mistakes[rest%4], "%d", fmt.Sprint(n), 1)
+		}
+		for _, starts := range []string{"start all; ", "start 3; start 2; start 1; "} {
+			mustPass(t, &r, mustParse(t, "empty: "+steps+starts+"follow-advice; complete all"))
+		}
+	}
+	for _, mistake := range mistakes[1:] {
+		for _, head := range []string{"empty members=5: ", "empty wal-dir: ", "empty: expect-majority all +0s; "} {
+			mustPass(t, &r, mustParse(t, head+fmt.Sprintf(mistake, 3)+"start all; follow-advice; complete all"))
+		}
+	}
+}

@@ -64,13 +64,17 @@ func (m *machine) start() {
 	p := &process{machine: m, began: w.now, firstOnDisk: w.contentOf(m.volume).Incarnation == 0}
 	p.host = host.New(p)
 	p.host.Latency += w.jitter(2 * time.Millisecond)
-	if w.trace != nil {
-		p.host.Log = func(line string) { w.logf("%v: %s", m, line) }
+	if w.trace != nil || w.sequence.start == empty {
+		p.host.Log = func(line string) {
+			w.logf("%v: %s", m, line)
+			p.tell(line)
+		}
 	}
 	m.process, w.changed = p, w.now
 	checkOpened := w.observeStart(p)
 	p.armFuse()
 	p.later(w.jitter(10*time.Millisecond), func() {
+		p.dropUnfounded()
 		p.loadKeys()
 		p.host.Start(m.settings(), m.config(), func(s *recovery.Started, err error) {
 			if err != nil {
@@ -166,6 +170,7 @@ var errRemoved = errors.New("the member was removed")
 // exit ends a process that gives up by itself.
 func (p *process) exit(err error) {
 	p.w.logf("%v exits: %v", p, err)
+	p.tell(err.Error())
 	p.w.observeExit(p, err)
 	p.checkDisplaced(err)
 	p.end(killed)

@@ -86,7 +86,10 @@ func (w *world) build() {
 		founders = only(1)
 	}
 	for _, m := range w.pick(founders) {
-		m.listed, m.enabled = founders, true
+		m.listed, m.enabled = founders, s.start != empty
+	}
+	if s.start == empty {
+		return
 	}
 	w.supervise()
 	if s.start == late {

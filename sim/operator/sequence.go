@@ -31,12 +31,13 @@ const (
 	grown = "grown" // member 1 lists only itself, and the others were added
 	late  = "late"  // the last founder has voted, and was killed before the first entry reached it
 	alone = "alone" // member 1 lists only itself, and is the only member so far
+	empty = "empty" // all members are listed as founders, and none has started
 )
 
 var (
 	// starts are the start states of the enumerated and the random sequences.
 	starts    = []string{fresh, grown, late}
-	allStarts = []string{fresh, grown, late, alone}
+	allStarts = []string{fresh, grown, late, alone, empty}
 )
 
 // step is an action, and the time until the next step.

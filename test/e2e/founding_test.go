@@ -61,6 +61,59 @@ func TestFoundersFollowAShorterList(t *testing.T) {
 	}
 }
 
+// unstarted returns a cluster of three whose members haven't started.
+func (o drill) unstarted() *proc.Cluster {
+	c := must(proc.New(proc.Options{Binary: serverBinary, Dir: o.t.TempDir(), Members: 3}))(o.t)
+	o.t.Cleanup(func() { o.do(c.KillAll()) })
+	return c
+}
+
+func TestBootstrapExpectServesBeforeTheLastFounder(t *testing.T) {
+	t.Parallel()
+	o := drill{t}
+	c := o.unstarted()
+	first, second := c.Members[0], c.Members[1]
+	o.do(first.Start())
+	o.expectStatus(first, "--bootstrap-expect")
+	o.do(first.Kill(), first.Start("--bootstrap-expect=1"))
+	o.expectLogged(first, "use a number from 2, a majority, to 3")
+	poll.Until(t, "the exit of "+first.Name, func() bool { return !first.Running() })
+	o.do(first.Start("--bootstrap-expect=2"), second.Start("--bootstrap-expect=2"))
+	o.put(second, "founded")
+	o.do(c.Members[2].Start())
+	o.expect(c.Members[2], "founded")
+}
+
+func TestFoundersNameTheDifferingSetting(t *testing.T) {
+	t.Parallel()
+	for setting, mistake := range map[string]func(*proc.Cluster) string{
+		"--initial-cluster":       func(c *proc.Cluster) string { return listOf(c.Members[1:]...) },
+		"--initial-cluster-token": func(*proc.Cluster) string { return "--initial-cluster-token=mistyped" },
+		"--initial-cluster-state": func(*proc.Cluster) string { return "--initial-cluster-state=existing" },
+	} {
+		t.Run(setting, func(t *testing.T) {
+			t.Parallel()
+			o := drill{t}
+			c := o.unstarted()
+			first, mistaken := c.Members[0], c.Members[2]
+			o.do(first.Start(), c.Members[1].Start())
+			o.expectStatus(first, "waiting for "+mistaken.Name)
+			o.do(mistaken.Start(mistake(c)))
+			o.expectLogged(first, setting+" differs on "+mistaken.Name)
+			o.expectLogged(mistaken, setting+" differs on ")
+			said, _ := holdfast(t, "status", "--endpoints", first.ClientURL+","+mistaken.ClientURL) // fails while the members wait
+			for _, m := range c.Members {
+				said += string(must(m.Log())(t))
+			}
+			if strings.Contains(said, "holdfast recover") || strings.Contains(said, "holdfast salvage") {
+				t.Errorf("no disk has data, but the advice is:\n%s", said)
+			}
+			o.do(mistaken.Kill(), mistaken.Start())
+			o.put(mistaken, "founded")
+		})
+	}
+}
+
 // grow adds members to a cluster, and waits until they serve.
 func (o drill) grow(c *proc.Cluster, size int) {
 	o.t.Helper()

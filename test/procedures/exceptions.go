@@ -26,7 +26,7 @@ var (
 	missingFounder = &exception{
 		action:   "Only a majority of a new cluster's members starts.",
 		prevents: "Machines that boot without their volumes look the same, and would serve an empty store.",
-		wayOut:   "Start the missing members, or restart the others with [a shorter `--initial-cluster`](recovery-rules.md#founding).",
+		wayOut:   "Start the missing members, or restart the others with [`--bootstrap-expect` or a shorter `--initial-cluster`](recovery-rules.md#founding).",
 	}
 	mixedFiles = &exception{
 		action:   "A single-member cluster starts on a copy that was made file by file during writes, or on old files that were copied over newer files.",

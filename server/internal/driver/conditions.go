@@ -179,7 +179,7 @@ func (m *Member) raftConditions(st *observation) []reason.Condition {
 		if unconfirmed := m.unconfirmed(); unconfirmed != "" {
 			return newCondition(reason.Refused, "%s (%s)", unconfirmed, strings.Join(peers, "; "))
 		}
-		return newCondition(leaderlessCode(st.Raft, links), "%s (%s)", waits, strings.Join(peers, "; "))
+		return newCondition(m.waitCode(st.Raft, links), "%s (%s)", waits, strings.Join(peers, "; "))
 	case condition.Joining:
 		return newCondition(reason.Joining, "catching up before voting: entry %d of %d", st.Applied, st.Raft.Commit)
 	case condition.CatchingUp:
@@ -255,11 +255,18 @@ func (m *Member) describeWait(st raft.Status, links []tcp.PeerStats) (waits stri
 	case refusing > 0:
 		return "waiting for a leader, but other members refuse this one", peers
 	case len(missing) > 0:
-		return "waiting for " + m.nameFounders(missing) + ": a new cluster needs every member of --initial-cluster", peers
+		return "waiting for " + m.nameFounders(missing) + ": " + m.foundersNeeded(), peers
 	case connected == 0:
 		return "waiting for the other members: none can be reached", peers
 	}
 	return "waiting for a leader: a majority of the members is needed", peers
+}
+
+func (m *Member) foundersNeeded() string {
+	if n := m.set.BootstrapExpect; n > 0 {
+		return fmt.Sprintf("a new cluster needs %d members of --initial-cluster, as --bootstrap-expect says", n)
+	}
+	return "a new cluster needs every member of --initial-cluster, unless --bootstrap-expect sets a lower number"
 }
 
 // missingFounders returns the members of a new cluster that aren't connected. It returns nil if the log has an entry.
@@ -286,6 +293,16 @@ func (m *Member) nameFounders(founders []raft.Member) string {
 	}
 	slices.Sort(names)
 	return strings.Join(names, ", ")
+}
+
+// waitCode is like leaderlessCode, but doesn't take a founder's mistake for a sign of lost data. Another cluster ID
+// may be a mistyped setting, and a response over HTTP a mistyped port.
+func (m *Member) waitCode(st raft.Status, links []tcp.PeerStats) reason.Code {
+	code := leaderlessCode(st, links)
+	if (code == reason.OtherCluster || code == reason.PeersWaiting) && m.awaitsFounders() {
+		return reason.AwaitingFounders
+	}
+	return code
 }
 
 // leaderlessCode returns the reason code that best explains why this member has no leader. It classifies the

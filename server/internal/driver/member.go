@@ -83,7 +83,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	// Raft has taken over the log entries that were read from the WAL. Drop this second reference, so that they
 	// can be freed.
 	m.replica.Recovered().Tail = nil
-	m.monitor.rules, m.monitor.began, m.monitor.ask = started.Monitor, time.Now(), make(chan string, asksMax)
+	m.monitor.rules, m.monitor.began, m.monitor.ask = started.Monitor, time.Now(), make(chan question, asksMax)
 	m.home.file, m.home.atStart = started.OpenHome()
 	m.openTokenFile(fs)
 	m.publishMarks()

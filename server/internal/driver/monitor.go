@@ -26,7 +26,21 @@ type monitor struct {
 	ticked  time.Time // time of the last Monitor.Tick; accessed only while running the core actor
 	serving atomic.Bool
 	marks   atomic.Pointer[[]raft.HighWaterMark] // what each peer has reported as durable; see publishMarks
-	ask     chan string                          // peer URLs that AskPeers should query
+	ask     chan question                        // requests that AskPeers should send
+}
+
+// question is a request for the member list of the peer at url. Unless survey is set, a quorum must confirm the list.
+type question struct {
+	url    string
+	survey bool
+}
+
+// post queues a question, or drops it if the queue is full.
+func (m *monitor) post(q question) {
+	select {
+	case m.ask <- q:
+	default:
+	}
 }
 
 // asksMax bounds the requests that AskPeers sends: at most asksMax run at once, and at most asksMax are queued.
@@ -88,10 +102,10 @@ func (m *Member) tickMonitor(now time.Time) {
 		m.driver.network.Review()
 	}
 	for _, url := range a.Ask {
-		select {
-		case m.monitor.ask <- url:
-		default:
-		}
+		m.monitor.post(question{url: url})
+	}
+	for _, url := range a.Survey {
+		m.monitor.post(question{url: url, survey: true})
 	}
 	if a.Exit != nil {
 		m.Fail(a.Exit)
@@ -111,9 +125,9 @@ func (m *Member) highWaterMark(id raft.NodeID) raft.HighWaterMark {
 }
 
 // AskPeers queries peers on behalf of the recovery monitor, until this member stops. For each peer URL that the
-// monitor requests, AskPeers uses the callback to fetch that peer's description of its cluster (a recovery.Roster),
+// monitor requests, AskPeers uses one of the callbacks to fetch that peer's description of its cluster (a recovery.Roster),
 // and passes the result to the monitor.
-func (m *Member) AskPeers(members func(context.Context, string) (recovery.Roster, error)) {
+func (m *Member) AskPeers(confirmed, known func(context.Context, string) (recovery.Roster, error)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var workers sync.WaitGroup
 	for range asksMax {
@@ -122,9 +136,13 @@ func (m *Member) AskPeers(members func(context.Context, string) (recovery.Roster
 				select {
 				case <-ctx.Done():
 					return
-				case url := <-m.monitor.ask:
-					roster, err := members(ctx, url)
-					m.responded(url, roster, err)
+				case q := <-m.monitor.ask:
+					fetch := confirmed
+					if q.survey {
+						fetch = known
+					}
+					roster, err := fetch(ctx, q.url)
+					m.responded(q, roster, err)
 				}
 			}
 		})
@@ -134,13 +152,15 @@ func (m *Member) AskPeers(members func(context.Context, string) (recovery.Roster
 	workers.Wait()
 }
 
-func (m *Member) responded(url string, roster recovery.Roster, failure error) {
+func (m *Member) responded(q question, roster recovery.Roster, failure error) {
 	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) {
 		switch {
 		case errors.Is(failure, recovery.ErrHasData):
 			r.PeerWaits(self, roster)
+		case q.survey:
+			r.Surveyed(q.url, recovery.Response{Roster: roster, Err: failure})
 		case failure == nil:
-			if err := r.Confirmed(self, url, roster); err != nil {
+			if err := r.Confirmed(self, q.url, roster); err != nil {
 				m.Fail(err)
 			}
 		}
@@ -170,4 +190,9 @@ func (m *Member) Trusts(peer uint64) (trusted bool) {
 func (m *Member) recoveryConditions() (list []reason.Condition) {
 	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { list = r.Conditions(self) })
 	return list
+}
+
+func (m *Member) awaitsFounders() (awaits bool) {
+	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { awaits = r.AwaitsFounders(self) })
+	return awaits
 }

@@ -27,6 +27,7 @@ func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	c.ElectionTicks, c.HeartbeatTicks = settings.Ticks(set.ElectionMS), settings.Ticks(set.HeartbeatMS)
 	c.SuspectTicks = ticksIn(set.SuspectAfter())
 	c.ShortFirstWait, c.DisablePreVote = set.ElectionTickAdvance, !set.PreVote
+	c.FoundingVotes = set.BootstrapExpect
 	c.LeaderPriority = int32(set.LeaderPriority)
 	c.RequestTimeoutTicks = ticksIn(set.RequestTimeout())
 	c.Sync, c.QuotaBytes = set.Sync, set.Quota()

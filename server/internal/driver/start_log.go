@@ -33,12 +33,13 @@ func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 			waits = "waiting for the other members to count this process: " + unconfirmed
 		}
 		reason.AnnounceWait(m.set.StartContext(), m.explainWait(waits))
+		m.logDissent(&lines)
 		if time.Since(began) < startLogDelay {
 			continue
 		}
 		if _, due := lines.Due(waits, time.Now()); due {
 			args := []any{"peers", peers}
-			switch leaderlessCode(m.Status().Raft, m.Links()) {
+			switch m.waitCode(m.Status().Raft, m.Links()) {
 			case reason.PeersWaiting:
 				args = append(args, "next", reason.StartOrRecover("DIR"))
 			case reason.AwaitingFounders:
@@ -47,9 +48,22 @@ func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 			m.log.Warn(waits, args...)
 		}
 		for _, c := range m.recoveryConditions() {
-			if _, due := lines.Due(string(c.Code), time.Now()); due {
+			if _, due := lines.Due(string(c.Code), time.Now()); due && c.Code != reason.FoundersDiffer {
 				m.log.Warn("this member needs operator action", "reason", c.String())
 			}
+		}
+	}
+}
+
+// logDissent logs the settings in which the founders differ. It doesn't wait for startLogDelay, because the mistaken
+// founder exits after that time.
+func (m *Member) logDissent(lines *logging.Repeats) {
+	for _, c := range m.recoveryConditions() {
+		if c.Code != reason.FoundersDiffer {
+			continue
+		}
+		if _, due := lines.Due(c.Text, time.Now()); due {
+			m.log.Warn("the founders' settings differ", "reason", c.String(), "next", reason.AlignFounders)
 		}
 	}
 }

@@ -56,6 +56,9 @@ func (f Finder) Prepare(fs disk.FS) (recovery.Settings, error) {
 // dropUnfounded lets a new --initial-cluster take effect until the member has received its first entry.
 func (f Finder) dropUnfounded(fs disk.FS) (dropped bool, err error) {
 	set := f.Settings
+	if err := set.CheckBootstrapExpect(); err != nil && set.InitialCluster != "" && recovery.Unfounded(fs, set.WALDir) {
+		return false, err
+	}
 	if set.InitialCluster == "" || set.Existing || set.CheckFounding(sameLiterally) != nil {
 		return false, nil
 	}

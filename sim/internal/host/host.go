@@ -93,6 +93,12 @@ func (h *Host) Members(url string, done func(recovery.Roster, error)) {
 	h.spawn(func(t *task) { roster, err = t.Members(url) }, func() { done(roster, err) })
 }
 
+// Survey asks a peer for its local roster, as recovery.Actions.Survey requires.
+func (h *Host) Survey(url string, done func(recovery.Response)) {
+	var response recovery.Response
+	h.spawn(func(t *task) { response = t.Survey([]string{url})[0] }, func() { done(response) })
+}
+
 var errCanceled = errors.New("the start was canceled")
 
 // Cancel makes the current and every later Sleep fail, as SIGTERM does in the server.

@@ -113,9 +113,17 @@ func (d *doctor) checkInitialCluster(members []*pb.Member) {
 			"list all members there: after the loss of its disk, a member asks only the listed peers, and may bootstrap a second cluster")
 	}
 	if d.config.InitialClusterState != "existing" {
-		d.add(levelNotice, "settings", "--initial-cluster-state is new: if a majority of the members starts on empty disks, such as unmounted volumes, they bootstrap an empty cluster",
+		d.add(levelNotice, "settings", "--initial-cluster-state is new: if "+d.founders()+" start on empty disks, such as unmounted volumes, they bootstrap an empty cluster",
 			"set --initial-cluster-state=existing on all members once the cluster runs")
 	}
+}
+
+// founders describes the members that suffice to found a cluster.
+func (d *doctor) founders() string {
+	if n := d.config.BootstrapExpect; n > 0 {
+		return fmt.Sprintf("%d members (--bootstrap-expect)", n)
+	}
+	return "all members of --initial-cluster"
 }
 
 func (d *doctor) checkSetAside() {

@@ -30,6 +30,8 @@ func TestDoctorChecksRecoverySettings(t *testing.T) {
 	}{
 		{func(*server.Config) {}, "", false},
 		{func(c *server.Config) { c.InitialClusterState = "new" }, "--initial-cluster-state=existing", false},
+		{func(c *server.Config) { c.InitialClusterState = "new" }, "if all members of --initial-cluster start on empty disks", false},
+		{func(c *server.Config) { c.InitialClusterState, c.BootstrapExpect = "new", 2 }, "if 2 members (--bootstrap-expect) start", false},
 		{func(c *server.Config) { c.ForceNewCluster = true }, "remove --force-new-cluster", true},
 		{func(c *server.Config) { c.InitialCluster = "" }, "=" + peer.URL, true},
 		{func(c *server.Config) { c.InitialAdvertisePeerURLs = peer.URL }, "its own disk back", true},
