@@ -55,7 +55,7 @@ func TestHelpHasTheDailyCommandsInFiftyLines(t *testing.T) {
 		if lines := strings.Count(help, "\n") + 1; lines > 50 {
 			t.Errorf("%d lines at width %d:\n%s", lines, width, help)
 		}
-		for name := range strings.FieldsSeq("serve put get status member backup sim explore bench") {
+		for name := range strings.FieldsSeq("serve init put get status member backup sim explore bench") {
 			if !strings.Contains(help, "\n  "+name+" ") {
 				t.Errorf("%s is not listed:\n%s", name, help)
 			}
