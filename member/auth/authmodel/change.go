@@ -3,7 +3,6 @@ package authmodel
 import (
 	"bytes"
 	"fmt"
-	"maps"
 
 	"github.com/holdfast-db/holdfast/member/auth"
 )
@@ -11,7 +10,9 @@ import (
 // copyOf returns a copy of a map.
 func copyOf[V any](from map[string]V) map[string]V {
 	to := map[string]V{}
-	maps.Copy(to, from)
+	for k, v := range from {
+		to[k] = v
+	}
 	return to
 }
 
