@@ -29,6 +29,13 @@ var differences = []difference{{
 	`holdfast (status|doctor)`, `^$`, `.*(slow disk: |every write waits for the syncs|to measure the disk|disk-slow).*`,
 	"The release called a cluster with slow disks healthy. A busy machine has slow syncs.",
 }, {
-	`holdfast (status|doctor)`, ` is away:|(?: →| "?start the member); if its machine.*`, ` is unreachable:|.*\(systemctl start holdfast\).*|.*if its machine or disk is lost.*`,
+	`holdfast doctor`, `if a majority of the members starts on`, `if all members of --initial-cluster start on`,
+	"The release described an older rule of founding.",
+}, {
+	`holdfast doctor`, `(\w+ disk )?p95 fsync|.*every client write waits for an fsync.*|^json \[\]\.level="warning"$`, `(\w+ disk )?the p99 fsync|^json \[\]\.level="ok"$`,
+	"The release's doctor and alert judged a disk by different percentiles and limits. A busy machine's syncs can lie between the limits.",
+}, {
+	`holdfast (status|doctor)`, `(n\d)? is away|(→ )?start the member; `,
+	`(n\d)? is unreachable|^out → start the member \(systemctl start holdfast\)$|start the member \(systemctl start holdfast\)\\n`,
 	"The release's text had a private word for the condition, and no command to start the member. The fields state and reason are unchanged.",
 }}
