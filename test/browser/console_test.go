@@ -195,7 +195,7 @@ func (c *consoleTest) clusterView() {
 	c.holds("#members", `/(leader|follower)\s+ok\s+\d+\s+\d+\s+0\s+[\d.]+ (Ki)?B of/.test(e.innerText)`)
 	consoleAwait(c.t, func() string {
 		status, _ := exec.Command(c.cluster.holdfast, append([]string{"status", "--user", "alice:secret"}, c.cluster.flags...)...).Output() // a member is down
-		shown := c.eval(".finding", `e && e.children[0].textContent + ": " + e.children[1].textContent + "\n  → " + e.children[2].lastChild.textContent`)
+		shown := c.eval(".finding", `e && e.children[0].textContent + ": " + e.children[1].textContent + "\n  → " + e.children[2].lastChild.textContent.replaceAll("\n", "\n    ")`)
 		if !strings.HasPrefix(shown, c.killed.Name+" is unreachable") || !strings.Contains(string(status), shown) {
 			return fmt.Sprintf("the page shows\n%s\nbut holdfast status prints\n%s", shown, status)
 		}
