@@ -3,9 +3,21 @@
 // transactions, compaction and watches. It holds every version of every key since
 // the last compaction. Durability comes from the write-ahead log and snapshots.
 //
+// In the Raft paper's terms, the [Store] is part of the replicated state machine. Each
+// command that changes keys increments the store's revision, and adds a version to each
+// changed key. A deletion adds a version too, called a tombstone. Compaction discards
+// old versions, and is unrelated to Raft's log compaction. A watcher is a client's
+// subscription to the changes of a key range. A lease is the ID of a timer whose expiry
+// deletes the keys that are attached to the lease; the caller keeps those timers ([Leases]).
+//
+// [Store.Put], [Store.DeleteRange], [Store.Txn] and [Store.Compact] are the commands.
+// [Store.Range] and a [View] read, a [Hub] serves watchers, and an [Exporter] and a [Loader]
+// save and restore a snapshot. A first reading can skip the rest of the API, which mostly
+// serves speed, memory accounting, and the exchange of data and hashes with etcd.
+//
 // # Guarantees
 //
-//   - A transaction is atomic, and all of its writes share one main revision. An
+//   - A transaction is atomic, and all of its writes share one revision. An
 //     operation that changes nothing does not increment the revision.
 //   - Every revision from the compacted revision to the current one is readable,
 //     and reads at a given revision are repeatable.

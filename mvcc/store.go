@@ -19,7 +19,7 @@ type Options struct {
 // called concurrently. Other goroutines read it through a [View].
 //
 // Invariants:
-//  1. rev ≥ 1, and every revision in (compacted, rev] is readable.
+//  1. rev ≥ 1, and every revision in [compacted, rev] is readable.
 //  2. Everything that a client can observe (values, revisions, counts, events and both hashes)
 //     depends only on the applied commands, never on the progress of physical compaction.
 //     The exception is HashKV at the exact revision of a compaction (see [View.HashKV]).

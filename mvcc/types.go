@@ -120,7 +120,7 @@ type DeleteRangeResult struct {
 	Revision int64
 }
 
-// CompareTarget and CompareOp follow etcd's Compare message.
+// CompareTarget is the field of a key that a [Compare] tests. The values are those of etcd's Compare message.
 type CompareTarget uint8
 
 const (
@@ -131,6 +131,7 @@ const (
 	CompareLease
 )
 
+// CompareOp is the operator of a [Compare]. The values follow etcd's Compare message.
 type CompareOp uint8
 
 const (

@@ -12,8 +12,30 @@
 //
 // The sections from "Leader election" to "Differences from the paper" describe the
 // algorithm of the Raft paper and thesis. The sections titled "Extension" describe
-// Holdfast's own additions. To skip the extensions, skip the files and the calls
-// whose names begin with ext, and the fields after the comment "Extensions:".
+// Holdfast's own additions.
+//
+// # Reading the code beside the paper
+//
+// To skip the extensions, skip the files, calls and embedded structs whose names begin
+// with ext, and the fields and constants after the comment "Extensions:". Where the code
+// uses the result of such a call, read the result as false, ReasonNone or nil, or as the
+// argument of the same type: n.extVetoesVote(m, why) is why. Two more things never
+// change a server's decisions. Node.event only reports to the driver, and the flags
+// in Node.omitted are false outside the simulator.
+//
+// The state of the paper's Figure 2 has these names:
+//
+//	currentTerm, votedFor   Node.term, Node.vote
+//	log[], commitIndex      Node.log, Node.log.commit
+//	lastApplied             Node.applier.applied
+//	nextIndex, matchIndex   progress.next, progress.match
+//
+// Start with types.go, message.go and api.go (vocabulary), then node.go and dispatch.go
+// (message dispatch). An election runs through election.go and vote.go. A commit runs
+// through replicate.go, append.go, progress.go, commit.go and quorum.go. Both wait for
+// the disk in persist.go. invariants.go states what holds between any two calls.
+// testdata/scripts/election.txt and replicate.txt show the messages of an election
+// and of a write; docs/lab/tour.md follows both through the code.
 //
 // # A minimal driver
 //
@@ -31,7 +53,8 @@
 //
 // Linearizable reads add [Node.ReadIndex]. Snapshots add [Node.ConfigurationAt],
 // [Node.Compact] and [Node.SnapshotSent]. Membership changes add [Node.ProposeConfig].
-// example_test.go has such a driver. [Node.IdleTicks] lets an idle driver sleep.
+// example_test.go has such a driver. One setting of an extension is required even
+// there: Config.Incarnation, a number other than 0 that identifies the member's disk.
 //
 // # Guarantees
 //
@@ -48,8 +71,8 @@
 //   - A committed entry is durable on a quorum.
 //   - Reads are linearizable: a read's index is at least the commit index at the
 //     time the read began, even if messages are delayed or duplicated.
-//   - A member that has lost its disk neither votes nor counts toward a quorum
-//     under its old identity.
+//   - With the extensions, a member that has lost its disk neither votes nor counts
+//     toward a quorum under its old identity.
 //   - A majority whose members all reach each other in both directions elects a
 //     leader, usually within a few election timeouts, even while other links are
 //     asymmetric or lossy. This needs PreVote and CheckQuorum, which are the default.
@@ -161,8 +184,8 @@
 //
 // A change of voters uses joint consensus (§6): the old and the new configuration
 // must each reach a majority. Once the joint configuration is committed, whichever
-// member is leader appends the final configuration. A change of learners,
-// addresses or incarnations takes a single entry. Only one change may be in
+// member is leader appends the final configuration. A change that leaves the voters
+// unchanged, such as a new learner, takes a single entry. Only one change may be in
 // progress, and none may start before the leader has committed an entry in its
 // term (the bug that Ongaro reported in 2015; see config_bug_2015.txt).
 //
@@ -212,8 +235,8 @@
 // Membership:
 //
 //   - Learners may remain learners indefinitely, and a learner is promoted only if it
-//     has 90% of the leader's log, and any entry that records its new disk. A change that
-//     leaves the voters unchanged needs no joint configuration.
+//     has 90% of the leader's log. A change that leaves the voters unchanged needs no
+//     joint configuration.
 //   - A leader starts no change before it has committed an entry in its term.
 //   - A removed member keeps receiving the log until it knows that its removal is
 //     committed, or for two election timeouts. Otherwise it could never learn that
@@ -278,7 +301,8 @@
 // # Extension: fewer messages and waits (ext_lazy_commit.go, ext_read_pipeline.go, ext_confirmation.go, ext_idle.go)
 //
 // A follower without waiting clients can ask to learn the commit index with the next
-// entries or tick, which saves messages ([Node.SetLazyCommit]).
+// entries or tick, which saves messages ([Node.SetLazyCommit]). [Node.IdleTicks] lets
+// an idle driver sleep.
 //
 // While read rounds take two ticks or more, the leader starts up to one per tick, without
 // waiting for the rounds in flight. Any request of a follower that carries a
@@ -293,7 +317,8 @@
 // are rejected. There are two exceptions, both because the sender may have a newer
 // configuration than the receiver: messages that only a leader sends, and vote
 // requests from a candidate whose log is ahead. To rebind a voter, demote it to
-// learner, bind the new incarnation, and promote it.
+// learner, bind the new incarnation, and promote it. The leader refuses that promotion
+// until the learner has the entry that binds the new incarnation.
 //
 // # Extension: detecting rolled-back disks (ext_rollback.go)
 //
@@ -346,14 +371,6 @@
 //   - Automatic promotion of learners.
 //   - Repair of a corrupt log. The driver must not start a Node on a log with gaps.
 //   - Witness members that vote without storing data.
-//
-// # Reading order
-//
-// Start with types.go, message.go and api.go (vocabulary), then node.go and dispatch.go
-// (message dispatch), election.go, vote.go, append.go, replicate.go, commit.go and
-// persist.go. invariants.go states what holds between any two calls.
-// testdata/scripts/election.txt and replicate.txt show the messages of an election
-// and of a write; docs/lab/tour.md follows both through the code.
 //
 // # Sources
 //

@@ -181,6 +181,7 @@ func (n *Node) onVoteReply(m *Message) {
 
 // becomeLeader takes over as leader and appends a no-op entry. The leader knows which earlier
 // entries are committed only after it has committed an entry of its own term (Raft §5.4.2, §8).
+// syncProgress initializes nextIndex and matchIndex, and the next Output sends the first AppendEntries.
 func (n *Node) becomeLeader() {
 	if n.writer.durable.Term != n.term {
 		panic(fmt.Sprintf("raft: became leader before term %d was durable", n.term))

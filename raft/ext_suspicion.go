@@ -9,7 +9,8 @@ package raft
 // a quorum still hears is never deposed.
 //
 // A suspicion was false if the same process is heard again. The follower then remembers a silence of a whole election
-// timeout, so a slow link or recurring pauses cause at most one needless election while that memory lasts.
+// timeout, so a slow link or recurring pauses cause at most one needless election while that memory lasts. Such an
+// election need fail no write, because the deposed leader's driver can forward its clients' writes to the new leader.
 //
 // The leader may resume between the pre-vote and the vote. The candidate then loses, but its new term deposes the leader.
 // The deposed leader has the longest log, so it campaigns after a heartbeat interval, and its followers don't refuse it.

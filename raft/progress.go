@@ -111,7 +111,8 @@ func (p *progress) probe(next Index) {
 	p.extProbing()
 }
 
-// held returns the index up to which the follower is known to have the leader's log.
+// held returns the index up to which the follower is known to have the leader's log. Without the extensions, that
+// index is p.match.
 func (p *progress) held() Index { return p.extHeld(p.match) }
 
 // startPipeline switches to state Replicate, starting with the first entry that the follower may lack.
@@ -198,7 +199,7 @@ func (n *Node) syncMember(m Member) {
 	l.progress = slices.Insert(l.progress, k, p)
 }
 
-// matchOf returns the index up to which a member counts toward committing entries.
+// matchOf returns the index up to which a member counts toward committing entries: the paper's matchIndex.
 func (n *Node) matchOf(id NodeID) Index {
 	if n.extDistrusts(id) {
 		return 0

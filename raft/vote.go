@@ -4,7 +4,7 @@ package raft
 // from the leader within the minimum election timeout. Such a member refuses votes (thesis §4.2.3),
 // because the candidate is probably partitioned or removed, and would only disrupt the cluster.
 // CheckQuorum ensures that a leader without a quorum steps down, so that it cannot block elections
-// forever.
+// forever. This "lease" affects only votes; no read depends on it.
 func (n *Node) leaseHeld() bool {
 	if n.cfg.DisableCheckQuorum {
 		return false

@@ -5,6 +5,10 @@
 // up to its index can be discarded. Snapshots are written incrementally, so that
 // they do not stall concurrent writes. format.go specifies the file format.
 //
+// [OpenDir] opens a directory of snapshots. [Dir.Create] writes a snapshot, [Dir.Open] and
+// [Reader.Load] read it, and [Dir.Retain] deletes older snapshots. [Dir.OpenToSend] and
+// [Dir.Receive] are the two ends of a transfer. A first reading can skip the rest of the API.
+//
 // # Guarantees
 //
 //  1. A file named *.snap is complete, even after a power loss. The file is synced

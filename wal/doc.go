@@ -3,7 +3,25 @@
 // loss, and recovery distinguishes a torn write from corruption of durable data.
 // docs/reference/log-format.md specifies the on-disk format and the recovery steps.
 //
-// [Create] makes a new log and [Open] recovers it. Only Options.Dir is required.
+// # A minimal owner
+//
+// The owner is the code that calls a [Log]. Only Options.Dir is required, and an owner
+// that stores the state of the paper's Figure 2 needs only these calls:
+//
+//	Create      once, to make a new log
+//	Open        at each start; Recovered.DiskState gives the result to package raft
+//	Append      for each raft.Persist; the write is durable when Append returns
+//	Read        for entries that are no longer in memory
+//	Compact     after a snapshot (Raft §7)
+//	Idle        within 20 ms of the last Append
+//	Checkpoint  every second
+//	RunJobs     after these calls, for the background work that they schedule
+//	Close       at the end
+//
+// A first reading can skip the rest of the API, and the sections "Repair from peers" and
+// "Disk failures". That part serves the repair of corruption ([Repair], [Salvage],
+// [Scrub]), full disks ([Log.Promise], [Log.StopGrowing]), raft's detection of lost
+// disks ([Identity], [HighWaterMark]) and inspection ([List], [Cat], [Verify]).
 //
 // # Fault model and guarantees
 //
@@ -26,7 +44,7 @@
 //
 // # Files
 //
-//	super                  superblock: owner, start of the log, durable position
+//	super                  superblock: member, start of the log, durable position
 //	0000000000000007.wal   segments, by number; some may be preallocated
 //	0000000000000003.spare obsolete segments kept for recycling
 //	0000000000000009.new   a segment being created

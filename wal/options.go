@@ -71,7 +71,8 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// Identity identifies the member that owns a log. Create stores it, and it never changes.
+// Identity identifies the member that owns a log. Create stores it, and it never changes. Incarnation is a
+// random number that distinguishes this log from an earlier log of the same member, such as one on a wiped disk.
 type Identity struct {
 	Cluster     uint64
 	Member      uint64

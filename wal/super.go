@@ -23,8 +23,8 @@ const (
 	peersMax        = 32
 )
 
-// DurablePosition is a durable position: a position up to which the log is known to be synced, with the log's last
-// entry and hard state at that position.
+// DurablePosition is a position up to which the log is known to be synced, with the log's last entry and hard
+// state at that position.
 type DurablePosition struct {
 	// At is the synced position, always the end of a batch. Link is where At's segment continues from, a
 	// position in an older segment.

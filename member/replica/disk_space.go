@@ -49,6 +49,7 @@ func (c *Core) checkClusterSpace() {
 
 // FullBesideQuorum reports whether this member's WAL is waiting for disk space, while the other members are known to form a
 // quorum that has space. The member then serves its clients as with a hung disk (stalled_disk.go), but adds no redundancy.
+// Only in this state is a full member unready although it can read, so full disks never make all members unready.
 // Only the core's goroutine may call FullBesideQuorum.
 func (c *Core) FullBesideQuorum() bool { return c.log.stuck && c.now < c.space.othersSpaceUntil }
 
