@@ -214,7 +214,13 @@ type certificateID struct{ issuer, serial string }
 // canonicalName ignores the encoding, letter case and spacing of a name (RFC 5280 §7.1). It also ignores the order of the
 // attributes, and rare attributes such as an email address, because x509.Certificate.CreateCRL doesn't preserve them.
 func canonicalName(name pkix.Name) string {
-	return strings.ToLower(strings.Join(strings.Fields(name.ToRDNSequence().String()), ""))
+	var attributes []string
+	for _, a := range slices.Concat(name.ToRDNSequence()...) {
+		text := fmt.Sprintf("%v=%v", a.Type, a.Value)
+		attributes = append(attributes, strings.ToLower(strings.Join(strings.Fields(text), "")))
+	}
+	slices.Sort(attributes)
+	return strings.Join(attributes, " ")
 }
 
 // Has reports whether the certificate's issuer has revoked the certificate. A nil Revocations has no certificate.

@@ -1,6 +1,7 @@
 package tlsconf
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -100,7 +101,7 @@ func chainsOf(state *tls.ConnectionState) [][]*x509.Certificate {
 // includes the CAs from the CA file, so a caller gains nothing by omitting a revoked CA from its handshake.
 func unrevoked(revoked *tlsfiles.Revocations, chains [][]*x509.Certificate) (good [][]*x509.Certificate, err error) {
 	for _, chain := range chains {
-		if i := slices.IndexFunc(chain, revoked.Has); i >= 0 {
+		if i := slices.IndexFunc(withoutRoot(chain), revoked.Has); i >= 0 {
 			err = fmt.Errorf("transport: certificate serial %x revoked", chain[i].SerialNumber.Bytes())
 		} else {
 			good = append(good, chain)
@@ -110,4 +111,13 @@ func unrevoked(revoked *tlsfiles.Revocations, chains [][]*x509.Certificate) (goo
 		return nil, err
 	}
 	return good, nil
+}
+
+// withoutRoot omits a chain's root CA, which no list can revoke (RFC 5280 §6.1). A root's serial number is often chosen by
+// hand, and may equal that of a certificate which the root has issued and revoked.
+func withoutRoot(chain []*x509.Certificate) []*x509.Certificate {
+	if last := len(chain) - 1; last > 0 && bytes.Equal(chain[last].RawIssuer, chain[last].RawSubject) {
+		return chain[:last]
+	}
+	return chain
 }

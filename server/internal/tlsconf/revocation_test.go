@@ -21,11 +21,14 @@ type numbered struct {
 	key ed25519.PrivateKey
 }
 
-// issueNumbered returns a self-signed certificate if issuer is nil.
+// issueNumbered returns a self-signed certificate if issuer is nil. The subject has two units, in another order than DER
+// gives them in one set, as x509.Certificate.CreateCRL writes them.
 func issueNumbered(t *testing.T, issuer *numbered, name string, serial int64) *numbered {
 	public, key, _ := ed25519.GenerateKey(nil) // never fails
+	unit := asn1.ObjectIdentifier{2, 5, 4, 11}
+	units := []pkix.AttributeTypeAndValue{{Type: unit, Value: "Platform"}, {Type: unit, Value: "IT"}}
 	c := &numbered{key: key, Certificate: &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(year),
+		Subject: pkix.Name{CommonName: name, ExtraNames: units}, SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(year),
 		IsCA: strings.HasSuffix(name, "CA"), BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}}
 	if issuer == nil {
@@ -79,7 +82,10 @@ func TestRevocationByIssuerAndSerial(t *testing.T) {
 		"a revoked certificate in no chain":    {issuing.list(t, 1000), []*numbered{billing, retired}, false},
 		"its CA is revoked":                    {root.list(t, 1000), []*numbered{billing, issuing}, true},
 		"its CA is revoked, and is not sent":   {root.list(t, 1000), []*numbered{billing}, true},
-		"the list spells the name differently": {issuing.spelled(pkix.Name{CommonName: "Issuing  ca"}).list(t, 1001), []*numbered{billing}, true},
+		"the list spells the name differently": {issuing.spelled(pkix.Name{CommonName: "Issuing  ca", OrganizationalUnit: []string{"it", "platform"}}).list(t, 1001), []*numbered{billing}, true},
+		"the root has a listed serial number":  {root.list(t, 1), []*numbered{issueNumbered(t, root, "second", 2)}, false},
+		"a client has the root's number":       {root.list(t, 1), []*numbered{issueNumbered(t, root, "first", 1)}, true},
+		"the list reorders the name's units":   {issuing.spelled(issuing.Subject).list(t, 1001), []*numbered{billing}, true},
 		"the entry names the issuer":           {root.list(t, 1001, ofIssuing), []*numbered{billing}, true},
 	} {
 		for path, content := range map[string][]byte{files.CA: slices.Concat(root.Raw, issuing.Raw), files.CRL: c.list} {
