@@ -50,7 +50,6 @@ type installation struct {
 }
 
 func install(command string, cfg settings.Config, file string, o ImportOptions) (r Restored, err error) {
-	cfg.ClientTLS.ClientCertAuth = false // a job may inherit this variable, but not the member's client URLs
 	in, err := newInstallation(command, cfg, file, o)
 	if err != nil {
 		return r, err
@@ -81,6 +80,9 @@ func newInstallation(command string, cfg settings.Config, file string, o ImportO
 		return nil, fmt.Errorf("%s does not use discovery, so this member would form a cluster of one: %s", command, listAllMembers)
 	}
 	cfg.InitialClusterState, cfg.DiscoverySRV, cfg.Discovery = "new", "", settings.DefaultConfig().Discovery
+	cfg.BootstrapExpect = 0 // members with data need no founding, and the list may have changed since
+	// An installation serves no client, and its job may inherit these settings without the member's client URLs.
+	cfg.ClientTLS.ClientCertAuth, cfg.ClientTLS.AllowedCN, cfg.ClientTLS.AllowedHostname = false, "", ""
 	set, err := settings.CheckNew(cfg)
 	if err != nil {
 		return nil, err

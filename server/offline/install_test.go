@@ -159,6 +159,26 @@ func TestInstallLeftovers(t *testing.T) {
 	}
 }
 
+// An installation serves no client, and founds no cluster. Its job may inherit only a part of the member's settings.
+func TestInstallIgnoresSettingsOfServing(t *testing.T) {
+	member, content := stoppedWithSnapshot(t, 1)
+	file := fileWith(t, content)
+	for _, scheme := range []string{"http", "https"} {
+		cfg := member
+		cfg.DataDir = filepath.Join(t.TempDir(), "restored")
+		cfg.ListenClientURLs = strings.Replace(cfg.ListenClientURLs, "http", scheme, 1)
+		cfg.ClientTLS.CertFile, cfg.ClientTLS.KeyFile = "member.crt", "member.key"
+		cfg.ClientTLS.ClientCertAuth, cfg.ClientTLS.AllowedHostname = true, "app.example.com"
+		cfg.InitialClusterState, cfg.BootstrapExpect = "existing", 2 // from the time when the cluster had three members
+		if _, err := offline.RehearseImport(cfg, file, offline.ImportOptions{}); err != nil {
+			t.Errorf("a dry run with an %s URL: %v", scheme, err)
+		}
+		if _, err := offline.Restore(cfg, file, offline.ImportOptions{}); err != nil {
+			t.Errorf("a restore with an %s URL: %v", scheme, err)
+		}
+	}
+}
+
 func TestInstallGzip(t *testing.T) {
 	cfg, content := stoppedWithSnapshot(t, 1)
 	var packed bytes.Buffer
