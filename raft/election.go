@@ -32,12 +32,12 @@ func (b *ballot) clearRefusal(id NodeID) {
 
 // won reports whether a quorum has granted its votes.
 func (b *ballot) won(c *Configuration) bool {
-	return c.quorum(func(id NodeID) bool { return slices.Contains(b.granted, id) })
+	return c.quorum(func(id NodeID) bool { return slices.Contains(b.granted, id) }) && !b.extNeedsMoreVotes(c)
 }
 
 // lost reports whether so many voters have refused that the others cannot form a quorum.
 func (b *ballot) lost(c *Configuration) bool {
-	return !c.quorum(func(id NodeID) bool { return !slices.Contains(b.refused, id) })
+	return !c.quorum(func(id NodeID) bool { return !slices.Contains(b.refused, id) }) || b.extConcedes()
 }
 
 // Campaign starts an election without waiting for the election timeout. It is useful in
@@ -101,7 +101,7 @@ func (n *Node) campaign(why Reason) {
 // becomePreCandidate starts the pre-vote phase: it asks the voters whether they would vote for this member in
 // the next term.
 func (n *Node) becomePreCandidate(why Reason) {
-	empty := ballot{extBallot: n.extPreVoteBegins()}
+	empty := ballot{extBallot: n.extNewPreVoteBallot()}
 	n.leaveRole()
 	n.role, n.ballot = PreCandidate, empty
 	n.setLeader(0)
@@ -149,13 +149,13 @@ func (n *Node) countOwnVote() {
 // possible, this member becomes a follower.
 func (n *Node) tally() {
 	switch {
-	case n.ballot.won(n.config()) && !n.extNeedsMoreVotes():
+	case n.ballot.won(n.config()):
 		if n.role == PreCandidate {
 			n.becomeCandidate(ReasonPreVoteWon)
 			return
 		}
 		n.becomeLeader()
-	case n.ballot.lost(n.config()) || n.extConcedes():
+	case n.ballot.lost(n.config()):
 		n.becomeFollower(n.term, 0, ReasonElectionLost, 0)
 	}
 }

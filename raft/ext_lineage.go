@@ -113,9 +113,9 @@ func (s Status) Votes() bool {
 	return ok && m.Incarnation == s.Incarnation && m.Voter && (m.OldVoter || !c.Joint())
 }
 
-// lacksFounder reports whether the election would found a cluster, and b lacks a needed vote (see founding).
-func (n *Node) lacksFounder(b *ballot) bool {
+// lacksFounder reports whether the election would found a cluster, and b lacks a needed vote (see Node.founding).
+func (b *ballot) lacksFounder(c *Configuration) bool {
 	absent := func(m Member) bool { return m.votes() && !slices.Contains(b.granted, m.ID) }
-	enough := n.cfg.FoundingVotes > 0 && len(b.granted) >= n.cfg.FoundingVotes
-	return n.founding() && !enough && slices.ContainsFunc(n.config().Members, absent)
+	enough := b.foundingVotes > 0 && len(b.granted) >= b.foundingVotes
+	return b.founding && !enough && slices.ContainsFunc(c.Members, absent)
 }

@@ -140,7 +140,7 @@ func (n *Node) onVoteAfterTimeout(m *Message) {
 		return
 	}
 	b.record(m.From, !m.Reject)
-	if b.won(n.config()) && !n.lacksFounder(b) {
+	if b.won(n.config()) {
 		n.becomeLeader()
 	}
 }

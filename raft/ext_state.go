@@ -55,6 +55,8 @@ type extProgress struct {
 }
 
 type extBallot struct {
+	founding      bool // the election would found a cluster (see Node.founding)
+	foundingVotes int  // Config.FoundingVotes, in such an election
 	// timedOut holds the votes of an election that timed out in the current term. A pre-candidate keeps them
 	// because late votes can still win that election (see onVoteAfterTimeout). It is nil if there was no such
 	// election.

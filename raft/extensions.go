@@ -93,13 +93,24 @@ func (n *Node) extBecameFollower(was Role, why Reason) {
 	}
 }
 
-// extPreVoteBegins returns the extensions' part of a pre-candidate's ballot. A candidate whose election timed out keeps
-// its votes, because late votes from voters with slow disks can still win that election (ext_slow_disk.go).
-func (n *Node) extPreVoteBegins() extBallot {
-	if n.role == Candidate {
-		return extBallot{timedOut: &ballot{granted: n.ballot.granted, refused: n.ballot.refused}}
+// extNewBallot returns the extensions' part of an empty ballot. A candidate's log doesn't change, so that part holds for
+// the whole election.
+func (n *Node) extNewBallot() extBallot {
+	if !n.founding() {
+		return extBallot{}
 	}
-	return n.ballot.extBallot
+	return extBallot{founding: true, foundingVotes: n.cfg.FoundingVotes}
+}
+
+// extNewPreVoteBallot does the same for a member that is about to become a pre-candidate. A candidate whose election
+// timed out keeps its votes, because late votes from voters with slow disks can still win that election (ext_slow_disk.go).
+func (n *Node) extNewPreVoteBallot() extBallot {
+	next := n.extNewBallot()
+	next.timedOut = n.ballot.timedOut
+	if n.role == Candidate {
+		next.timedOut = new(n.ballot)
+	}
+	return next
 }
 
 func (n *Node) extBecamePreCandidate() { n.retryCampaignSoon() }
@@ -136,10 +147,10 @@ func (n *Node) extVetoesCampaign() Reason {
 func (n *Node) extRequiresPreVote() bool { return n.diskHealth.slow.seen }
 
 // extNeedsMoreVotes reports whether the votes of a quorum are not enough.
-func (n *Node) extNeedsMoreVotes() bool { return n.lacksFounder(&n.ballot) }
+func (b *ballot) extNeedsMoreVotes(c *Configuration) bool { return b.lacksFounder(c) }
 
 // extConcedes reports whether the election is lost, although a quorum could still grant its votes.
-func (n *Node) extConcedes() bool { return n.founding() && len(n.ballot.refused) > 0 }
+func (b *ballot) extConcedes() bool { return b.founding && len(b.refused) > 0 }
 
 // extVetoesLeadership returns the reason why the winner of an election must not lead.
 func (n *Node) extVetoesLeadership() Reason {

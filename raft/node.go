@@ -134,7 +134,7 @@ func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID)
 // leaveRole clears the state that is specific to the current role. On a leader, it also fails
 // pending reads and aborts a leadership transfer.
 func (n *Node) leaveRole() {
-	n.ballot = ballot{}
+	n.ballot = ballot{extBallot: n.extNewBallot()}
 	if n.role == Leader {
 		n.failLeaderReads()
 		if n.leaderState.transferee != 0 {

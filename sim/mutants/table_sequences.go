@@ -9,7 +9,7 @@ var (
 	noRelation     = edit{"member/recovery/history.go", "commonPast(own, peer), diverged(own, peer)", "true, false"}
 	noConflictHalt = edit{"raft/ext_conflict.go", "if n.haltOnConflict(m) {", "if false {"}
 	noLineageCheck = edit{"raft/ext_rollback.go", "if n.otherLineage(m) {", "if false {"}
-	noFounders     = edit{"raft/election.go", " && !n.extNeedsMoreVotes():", ":"}
+	noFounders     = edit{"raft/election.go", " && !b.extNeedsMoreVotes(c)", ""}
 	noFirstDisks   = edit{"raft/ext_lineage.go", "next, _, _ := n.withKnownIncarnations()", "next := n.config().Clone()"}
 )
 

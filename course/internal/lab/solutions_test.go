@@ -63,7 +63,7 @@ var right = map[string]variant{
 		"n.vote = m.From\n\tn.resetElectionTimer()", "defer n.resetElectionTimer()\nn.vote = m.From"),
 	"campaign": edit("other timeouts and another order", "+ n.cfg.Rand.IntN(n.cfg.ElectionTicks)", "*2 - 1 - n.cfg.Rand.IntN(n.cfg.ElectionTicks)", "spread > 0", "false",
 		"range n.config().Members", "range slices.Backward(n.config().Members)",
-		"n.extTimerReset()", "", "n.extTermChanged()", "", " && !n.extNeedsMoreVotes()", "", " || n.extConcedes()", ""),
+		"n.extTimerReset()", "", "n.extTermChanged()", ""),
 	"commit": edit("the budget is released by entry", "if from <= i {", "for k := from; k <= i; k++ {", "slice(from, i)", "slice(k, k)",
 		"p != nil", "true", "n.log.term(i) != n.term", "i < n.leaderState.noop", "n.matchOf", "n.acknowledgedBy"),
 	"append": edit("no guard, and a binary search", "from <= n.log.commit", "false",
