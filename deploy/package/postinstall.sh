@@ -31,4 +31,4 @@ if [ -d /run/systemd/system ]; then
 	fi
 fi
 echo "holdfast: the service was not started. Review /etc/holdfast/holdfast.yaml, then run: systemctl enable --now holdfast"
-echo "For a cluster, set initial-cluster before the first start: a member that starts alone forms a cluster of its own."
+echo "For a cluster, first install the files of \"holdfast init\": a member that starts alone forms a cluster of its own."

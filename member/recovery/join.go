@@ -82,7 +82,8 @@ func (s *starter) tryJoin() error {
 		s.host.Report(c)
 		return fmt.Errorf("%w\n%s", err, c.Text)
 	default:
-		return fmt.Errorf("%w\nif this member had data, mount its volume, on which the WAL is in %s; if no cluster is running yet, start all members with --initial-cluster-state=new", err, s.cfg.LogDir)
+		return fmt.Errorf("%w\nif this member had data, mount its volume, on which the WAL is in %s; if all members have lost their data, restore a backup; "+
+			"if no cluster is running yet, start all members with --initial-cluster-state=new, or give them the first data of holdfast init", err, s.cfg.LogDir)
 	}
 }
 

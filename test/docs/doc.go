@@ -30,7 +30,8 @@
 //
 // The numbered procedures of docs/operate.md, docs/members.md, docs/tls.md and docs/upgrade.md share one shell too (production_test.go).
 // That shell plays the workstation. Each machine is a loopback address and a directory, and testdata/machines.sh replaces
-// ssh, scp, apt and systemctl. A numbered step that begins with a link, and has no block, runs the linked section.
+// ssh, scp, apt and systemctl. A numbered step that begins with a link, and has no block, runs the linked section. A diff
+// block in a step is an edit of prod/cluster.yaml.
 //
 // A block of Go, Java, Python or bash in docs/clients.md or docs/uses is an excerpt of a program that package examples
 // runs. A comment before the block names the program's file, which must contain the same lines (excerpt_test.go):

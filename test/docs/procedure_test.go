@@ -17,8 +17,23 @@ var (
 	headingLine  = regexp.MustCompile(`(?m)^##+ (.*)\n`)
 	notInAnchor  = regexp.MustCompile(`[^a-z0-9 -]`)
 	numberedStep = regexp.MustCompile(`(?m)^\d+\. .*\n(?:   .*\n)*`)
+	diffBlock    = regexp.MustCompile("(?s)```diff\n.*?```")
 	linkedStep   = regexp.MustCompile(`^\d+\. \[[^]]+\]\((\w+\.md)?#([^)]+)\)`)
 )
+
+// editCommand turns a diff block into an sh block that edits the description.
+func editCommand(diff string) string {
+	var before, after string
+	for line := range strings.Lines(diff) {
+		if line[0] == ' ' || line[0] == '-' {
+			before += line[1:]
+		}
+		if line[0] == ' ' || line[0] == '+' {
+			after += line[1:]
+		}
+	}
+	return "```sh\nedit '\n" + before + "' '\n" + after + "'\n```"
+}
 
 // sections returns the text below each heading of the production pages, by PAGE#ANCHOR.
 func sections(t *testing.T) map[string]string {
@@ -43,7 +58,7 @@ func procedure(t *testing.T, name string) (steps [][]step) {
 	t.Helper()
 	all := sections(t)
 	for _, text := range numberedStep.FindAllString(all[name], -1) {
-		blocks := blocksOf(strings.ReplaceAll(text, "\n   ", "\n"))
+		blocks := blocksOf(diffBlock.ReplaceAllStringFunc(strings.ReplaceAll(text, "\n   ", "\n"), editCommand))
 		if link := linkedStep.FindStringSubmatch(text); link != nil && blocks == nil {
 			page, _, _ := strings.Cut(name, "#")
 			blocks = slices.Concat(procedure(t, cmp.Or(link[1], page)+"#"+link[2])...)
@@ -61,7 +76,7 @@ func procedure(t *testing.T, name string) (steps [][]step) {
 }
 
 func TestEveryProcedureIsRun(t *testing.T) {
-	run := []string{startCluster, resetMember, useJWTs, addTLS, upgradeStopped}
+	run := []string{startCluster, resetMember, useJWTs, addTLS, upgradeStopped, installFiles, installPackage}
 	for _, st := range securedStages {
 		run = append(run, st.section)
 	}

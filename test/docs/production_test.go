@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,10 +12,12 @@ import (
 )
 
 const (
-	startCluster = "operate.md#start-a-cluster"
-	resetMember  = "operate.md#reset-a-member-that-started-alone"
-	useJWTs      = "tls.md#use-json-web-tokens"
-	addTLS       = "tls.md#add-tls-to-a-running-cluster"
+	startCluster   = "operate.md#start-a-cluster"
+	resetMember    = "operate.md#reset-a-member-that-started-alone"
+	useJWTs        = "tls.md#use-json-web-tokens"
+	installFiles   = "operate.md#install-the-files"
+	installPackage = "upgrade.md#install-the-package"
+	addTLS         = "tls.md#add-tls-to-a-running-cluster"
 )
 
 // securedStages are the procedures of TestSecuredCluster, in order. follow is nil if the test only runs the steps.
@@ -24,6 +25,7 @@ var securedStages = []struct {
 	section string
 	follow  func(*site, [][]step)
 }{
+	{"operate.md#change-a-setting", nil},
 	{"members.md#add-a-member", nil},
 	{"members.md#replace-a-failed-member", loseMachine},
 	{"members.md#change-a-members-address", nil},
@@ -41,11 +43,12 @@ var securedStages = []struct {
 // procedure, a member restarts and another member loses its disk, while a lock, a watch and a backup follower keep working.
 func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.7", "10.0.0.8")
+	s := newSite(t, "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.5", "10.0.0.7", "10.0.0.8")
 	formAfterFalseStart(s)
 	s.run(procedure(t, "tls.md#give-an-application-a-certificate")...)
-	s.run(procedure(t, "tls.md#authentication")...)
-	s.startClients("password", appFiles+" "+appPassword, rootPassword)
+	addPasswordUser(s, "person", "app")
+	addPasswordUser(s, "keeper", "root")
+	s.startClients("password", appPassword, rootPassword)
 	s.disturb()
 	for _, st := range securedStages {
 		began := time.Now()
@@ -62,15 +65,21 @@ func TestSecuredCluster(t *testing.T) {
 	s.paste("holdfast archive verify password-archive; test $(grep -c 'saved a base' password-follower.log) = 1") // so there is no gap
 }
 
+// addPasswordUser gives the application's machine a context that logs in with a password.
+func addPasswordUser(s *site, name, role string) {
+	s.paste(fmt.Sprintf(`holdfast user add %[1]s:secret; holdfast user grant-role %[1]s %[2]s
+		{ cat prod/apps/app/context.yaml; echo 'user: %[1]s'; echo 'password: secret'; } >machines/10.0.0.9/etc/app/%[1]s.yaml`, name, role))
+}
+
 // formAfterFalseStart starts the cluster, although n3 has already run with the package's settings.
 func formAfterFalseStart(s *site) {
 	steps := procedure(s.t, startCluster)
 	s.paste("ssh root@10.0.0.3 'systemctl enable --now holdfast; systemctl stop holdfast'")
-	s.run(steps[:5]...) // up to the start of the members
-	s.await(`grep 'data belongs to a cluster of one' 10.0.0.3.log`)
-	s.await(`holdfast status --timeout 2s --endpoints https://10.0.0.3:2379 | grep -e --initial-cluster`)
-	s.run(procedure(s.t, resetMember)...)
-	s.run(steps[5:]...)
+	s.run(steps[:3]...) // up to the installation of the files
+	s.paste("ssh root@10.0.0.3 holdfast bootstrap --config-file /etc/holdfast/holdfast.yaml <prod/first-data/n3 2>&1 | grep -e --set-aside")
+	reset := procedure(s.t, resetMember)
+	s.run(reset[0], steps[3], reset[1])
+	s.run(steps[4:]...)
 }
 
 // loseMachine kills n3 as a follower: on a busy machine, an election can take so long that a watch gives up.
@@ -82,8 +91,10 @@ func loseMachine(s *site, steps [][]step) {
 
 // shortLived installs certificates that soon expire, with the first two steps of a renewal.
 func shortLived(s *site, steps [][]step, valid time.Duration) {
-	issue := strings.ReplaceAll(steps[0][0].commands, "--renew", fmt.Sprintf("--renew --valid-for %v", valid.Round(time.Second)))
-	s.run([]step{{commands: issue}}, steps[1])
+	lifetime := fmt.Sprint("lifetime: ", valid.Round(time.Second))
+	s.paste(fmt.Sprintf("edit 'lifetime: 365d' '%s'", lifetime))
+	s.run(steps[:2]...)
+	s.paste(fmt.Sprintf("edit '%s' 'lifetime: 365d'", lifetime))
 }
 
 // renewBeforeExpiry starts further clients with a certificate that is about to expire. These clients log in by
@@ -115,9 +126,9 @@ func renewAfterExpiry(s *site, steps [][]step) {
 // rotateCA restarts a member, and wipes another, also while the members trust both CAs.
 func rotateCA(s *site, steps [][]step) {
 	s.keepApp()
-	s.run(steps[:3]...)
+	s.run(steps[:4]...)
 	s.disturb()
-	s.run(steps[3:]...)
+	s.run(steps[4:]...)
 	s.appRefused("unknown authority")
 }
 
@@ -131,9 +142,9 @@ func revoke(s *site, steps [][]step) {
 func rotateJWTKey(s *site, steps [][]step) {
 	s.run(procedure(s.t, useJWTs)...)
 	s.checkClients()
-	s.run(steps[0])
+	s.run(steps[:2]...)
 	s.disturb()
-	s.run(steps[1:]...)
+	s.run(steps[2:]...)
 }
 
 // rollBack installs the last release, so that the test ends with an upgrade from that release, and with data that it wrote.
@@ -157,32 +168,32 @@ func upgrade(s *site, steps [][]step) {
 // membersRun checks that every member's process runs the binary of a package.
 func (s *site) membersRun(deb string) {
 	s.t.Helper()
-	s.paste(fmt.Sprintf(`for host in $HOSTS; do test /proc/$(<machines/$host/member.pid)/exe -ef %s; done`, deb))
+	s.paste(fmt.Sprintf(`for host in $(hosts); do test /proc/$(<machines/$host/member.pid)/exe -ef %s; done`, deb))
 }
 
 // TestAddTLS starts a cluster without TLS, and adds TLS while clients work.
 func TestAddTLS(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "10.0.0.1", "10.0.0.2", "10.0.0.3")
-	plaintext := strings.NewReplacer("https:", "http:", "export HOLDFAST_CACERT", "# ", "holdfast cert", "# ",
-		"client-transport", "# ", "peer-transport", "# ", "  trusted-ca-file", "# ", "client-crl", "# ", "peer-crl", "# ",
-		"tls/{ca.crt,revoked.crl,server.*,peer.*}", "", "ssh -n", "# ")
-	for _, blocks := range procedure(t, startCluster) {
-		for _, block := range blocks {
-			s.follow(step{plaintext.Replace(block.commands), plaintext.Replace(block.shown)})
-		}
-	}
-	s.startClients("plaintext", "", "")
+	s.paste(`for n in 1 2 3; do host=10.0.0.$n
+		printf '%s\n' "name: n$n" "data-dir: /var/lib/holdfast" {listen,advertise}-client-urls:" http://$host:2379" {listen,initial-advertise}-peer-urls:" http://$host:2380" \
+			"initial-cluster: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380" >machines/$host/etc/holdfast/holdfast.yaml
+		ssh root@$host systemctl start --no-block holdfast
+	done
+	export HOLDFAST_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379`)
+	s.await("holdfast health")
+	s.paste("for file in machines/10.0.0.[123]/etc/holdfast/holdfast.yaml; do echo 'initial-cluster-state: existing' >>$file; done")
+	s.startClients("plaintext", "HOLDFAST_ENDPOINTS", "")
 	steps := procedure(t, addTLS)
 	s.run(steps[:3]...) // the members have certificates
 	s.disturb()
 	s.run(steps[3]) // the peers use TLS
 	s.disturb()
 	s.run(steps[4]) // the application has a certificate
-	s.startClients("certificate", appFiles+" HOLDFAST_ENDPOINTS=${HOLDFAST_ENDPOINTS//http:/https:}", "")
+	s.startClients("certificate", appFiles+" HOLDFAST_ENDPOINTS=", "")
 	s.paste("kill $(<plaintext.pids)")
 	s.clients = s.clients[1:]
 	s.run(steps[5:]...)
 	s.disturb()
-	s.paste(`for host in $HOSTS; do ssh root@$host holdfast health --endpoints http://$host:2379 && false; done`) // plaintext is refused
+	s.paste(`for host in $(hosts); do ssh root@$host holdfast health --endpoints http://$host:2379 && false; done`) // plaintext is refused
 }

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// site is the workstation and the machines of docs/operate.md. 127.0.0.N stands for 10.0.0.N. Every connection comes
-// from 127.0.0.1, so n1 must stay at that address for the peers' certificates to list it.
+// site is the workstation and the machines of docs/operate.md. 127.0.0.N stands for 10.0.0.N.
 type site struct {
 	*session
 	clients  []string      // the names of the running sets of clients
@@ -24,18 +23,23 @@ type site struct {
 
 var absolutePath = regexp.MustCompile(`([\s:=<>'"])/((etc|var|tmp)/)`)
 
+// describedMember matches a member in the arguments of init, or in the description.
+var describedMember = regexp.MustCompile(`\bn\d(=|: )10\.0\.0\.\d`)
+
 // newSite installs the package on the machines, which are given by their addresses in the manual.
 func newSite(t *testing.T, machines ...string) *site {
 	s := &site{session: newSession(t)}
-	port := func() string { return strings.TrimPrefix(proc.UnusedAddress(t), "127.0.0.1") }
+	port := proc.UnusedPorts(t, 3)
 	s.paste(fmt.Sprintf(". %q", filepath.Join(root, "test/docs/testdata/machines.sh")))
 	s.paste(fmt.Sprintf("ln -s %q holdfast_new_amd64.deb", filepath.Join(root, "bin/holdfast")))
-	addresses := strings.NewReplacer("10.0.0.", "127.0.0.", "localhost", "127.0.0.3", ":2379", port(), ":2380", port())
-	s.localize = func(text string) string { return addresses.Replace(absolutePath.ReplaceAllString(text, "$1$2")) }
+	addresses := strings.NewReplacer("10.0.0.", "127.0.0.", "localhost", "127.0.0.3", ":2379", fmt.Sprint(":", port), ":2380", fmt.Sprint(":", port+1))
+	s.localize = func(text string) string {
+		return addresses.Replace(absolutePath.ReplaceAllString(describedMember.ReplaceAllString(text, "$0:2379"), "$1$2"))
+	}
 	packaged, err := os.ReadFile(filepath.Join(root, "deploy/package/holdfast.yaml"))
 	must(t, err)
 	must(t, os.WriteFile(s.path("packaged.yaml"), []byte(s.localize(string(packaged))), 0o600))
-	s.paste("mkdir -p var/tmp machines/10.0.0.9/etc/app")
+	s.paste("mkdir -p var/tmp machines/10.0.0.9/etc/{app,holdfast}; touch machines/10.0.0.9/etc/holdfast/holdfast.yaml")
 	for _, m := range machines {
 		s.paste(fmt.Sprintf("mkdir -p machines/%s/tmp; scp holdfast_new_amd64.deb root@%[1]s:; ssh root@%[1]s '%s'",
 			m, procedure(t, "install.md#linux-packages")[0][0].commands))
@@ -80,18 +84,18 @@ func (s *site) await(commands string) {
 
 // Logins of clients on the application's machine. The backup follower needs the role root.
 const (
-	appFiles     = "HOLDFAST_CACERT=/etc/app/ca.crt HOLDFAST_CERT=/etc/app/client.crt HOLDFAST_KEY=/etc/app/client.key"
-	appPassword  = "HOLDFAST_USER=app HOLDFAST_PASSWORD=$(<$top/var/tmp/app.password)"
-	rootPassword = "HOLDFAST_USER=root HOLDFAST_PASSWORD=$(<$top/var/tmp/root.password)"
+	appFiles     = "HOLDFAST_CONTEXT=/etc/app/context.yaml"
+	appPassword  = "HOLDFAST_CONTEXT=/etc/app/person.yaml"
+	rootPassword = "HOLDFAST_CONTEXT=/etc/app/keeper.yaml"
 )
 
 // startClients starts a lock, a watch and a backup follower on the application's machine, with the given variables, and
-// waits until they work. They keep the endpoints of this moment, which the manual's variable has unless env names others.
+// waits until they work. They keep the endpoints of this moment.
 func (s *site) startClients(name, env, followerEnv string) {
 	s.t.Helper()
 	s.paste(strings.NewReplacer("NAME", name, "FOLLOWER", followerEnv, "ENV", env).Replace(`(
 		holdfast put /app/round NAME
-		cd machines/10.0.0.9; export HOLDFAST_ENDPOINTS ENV
+		cd machines/10.0.0.9; export ENV
 		holdfast lock /app/NAME --ttl 60 &>$top/NAME-lock.log & echo $! >$top/NAME.pids
 		holdfast watch /app/round --initial &>$top/NAME-watch.log & echo $! >>$top/NAME.pids
 		FOLLOWER holdfast backup --follow $top/NAME-archive &>$top/NAME-follower.log & echo $! >>$top/NAME.pids
@@ -121,7 +125,7 @@ func (s *site) checkClients() {
 func (s *site) disturb() {
 	s.t.Helper()
 	began := time.Now()
-	s.paste(fmt.Sprintf(`hosts=($HOSTS) restarted=${hosts[%d %% ${#hosts[@]}]} wiped=${hosts[(%[1]d + 1) %% ${#hosts[@]}]}`, s.rounds))
+	s.paste(fmt.Sprintf(`hosts=($(hosts)) restarted=${hosts[%d %% ${#hosts[@]}]} wiped=${hosts[(%[1]d + 1) %% ${#hosts[@]}]}`, s.rounds))
 	s.await("holdfast health")
 	s.paste("seen=$(wc -l <$restarted.log); ssh root@$restarted systemctl restart holdfast")
 	s.await("holdfast health")
@@ -138,7 +142,7 @@ func (s *site) keepApp() { s.paste("mkdir -p kept; cp machines/10.0.0.9/etc/app/
 // appRefused waits until every member refuses the kept certificate for the given reason.
 func (s *site) appRefused(reason string) {
 	s.t.Helper()
-	s.paste(`for host in $HOSTS; do wc -l <$host.log >$host.seen; done`)
+	s.paste(`for host in $(hosts); do wc -l <$host.log >$host.seen; done`)
 	s.await(`holdfast health --cert kept/client.crt --key kept/client.key && false
-		for host in $HOSTS; do tail -n +$(<$host.seen) $host.log | grep 'rejected connection on client' | grep '` + reason + `'; done`)
+		for host in $(hosts); do tail -n +$(<$host.seen) $host.log | grep 'rejected connection on client' | grep '` + reason + `'; done`)
 }

@@ -182,6 +182,17 @@ func TestInit(t *testing.T) {
 	d.await("kept", appFiles, "n3", "get", "/app/a")
 }
 
+func TestInitWithIPv6(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	d := &described{T: t, dir: t.TempDir()}
+	d.run("init", d.in("prod"), "n1=fd00::1", "n2=[fd00::2]:3379", "n3=db3.example.com")
+	context := string(must(os.ReadFile(d.in("prod/admin/context.yaml")))(t))
+	if !strings.Contains(context, "https://[fd00::1]:2379") || !strings.Contains(context, "https://[fd00::2]:3379") {
+		t.Errorf("the context is:\n%s", context)
+	}
+}
+
 // checkRefusals checks the protections that a new cluster has without any further step.
 func (d *described) checkRefusals() {
 	d.await("permission denied", appFiles, "n1", "get", "/other")

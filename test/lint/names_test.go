@@ -12,6 +12,7 @@ import (
 // elsewhere are files that documents and comments name and that are not in the project.
 var elsewhere = map[string]string{
 	"cluster.yaml":                   "written by holdfast init",
+	"prod/cluster.yaml":              "written by holdfast init",
 	"/etc/holdfast/holdfast.yaml":    "installed by a package",
 	"bin/manual/index.html":          "written by make manual",
 	"api/etcdserverpb/rpc.proto":     "etcd's",

@@ -27,6 +27,7 @@ const (
 	// entriesMax limits each section of a description.
 	entriesMax = 100
 
+	defaultName       = "cluster"
 	defaultClientPort = 2379
 	defaultBackupPort = 2383
 	oneYear           = 365 * 24 * time.Hour
@@ -146,7 +147,7 @@ func parseDescription(content []byte) (*description, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &description{name: "holdfast", lifetime: oneYear}
+	d := &description{name: defaultName, lifetime: oneYear}
 	err = readFields(root, fields{
 		"name":                 scalar(d.readName),
 		"members":              func(n *yaml.Node) error { return eachEntry(n, d.readMember) },
@@ -329,7 +330,7 @@ func describe(name string, members []string, backup string) ([]byte, error) {
 		backupLine = "backup: " + yamlWord(backup)
 	}
 	if !namePattern().MatchString(name) {
-		name = "holdfast"
+		name = defaultName
 	}
 	return fmt.Appendf(nil, newDescription, yamlWord(name), &lines, backupLine), nil
 }

@@ -194,7 +194,7 @@ func (p *plan) prepare(revoke []string) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, step := range []func() error{p.checkApps, p.checkPermits, func() error { return p.checkMoves(revoke) }} {
+	for _, step := range []func() error{p.checkApps, p.checkPermits, func() error { return p.checkMembers(revoke) }} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -208,9 +208,9 @@ func (p *plan) prepare(revoke []string) (err error) {
 	return p.planFiles()
 }
 
-// checkMoves refuses changes for which no order of steps works. A moved member would refuse the revoked machines of
+// checkMembers refuses changes for which no order of steps works. A moved member would refuse the revoked machines of
 // other moves, and a moved member can rejoin only a cluster that has all members of its settings.
-func (p *plan) checkMoves(revoke []string) error {
+func (p *plan) checkMembers(revoke []string) error {
 	var moved, running, added []string
 	for _, m := range p.members {
 		switch old, known := memberNamed(p.last.Members, m.Name); {
@@ -223,7 +223,12 @@ func (p *plan) checkMoves(revoke []string) error {
 			}
 		}
 	}
-	switch {
+	switch staying := len(p.members) - len(added); {
+	case p.last.Members != nil && staying == 0:
+		return fmt.Errorf("%s lists none of the cluster's members, so no member would have the data: keep the members' names, or replace one member at a time", p.path(descriptionFile))
+	case p.last.Members != nil && len(added) > 1 && staying <= len(added):
+		return fmt.Errorf("a cluster of %d can't add %d members at once, because a majority must have started: first add only %s to %s",
+			staying, len(added), added[0], p.path(descriptionFile))
 	case moved != nil && added != nil:
 		return fmt.Errorf("%s must be back before %s can be added: first change only the address in %s", moved[0], added[0], p.path(descriptionFile))
 	case len(running) > 1:

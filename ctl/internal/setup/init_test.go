@@ -188,7 +188,11 @@ func TestChangesOfMembers(t *testing.T) {
 	}
 
 	w.edit("n2: 10.0.0.2", "n4: 10.0.0.4\n  n5: 10.0.0.5")
-	w.says(w.init(initFlags{}), "member remove n2", "tar -x", "member add n4", "member add n5", "root@10.0.0.4 systemctl enable", "!bootstrap", "!systemctl restart")
+	w.refuse("a cluster of 2 can't add 2", initFlags{})
+	w.edit("n4: ", "n2: 10.0.0.2\n  n4: ")
+	w.says(w.init(initFlags{}), "tar -x", "member add n4", "member add n5", "root@10.0.0.4 systemctl enable", "!bootstrap", "!systemctl restart")
+	w.edit("  n2: 10.0.0.2\n", "")
+	w.says(w.init(initFlags{}), "member remove n2", "tar -x")
 	if !w.revoked(n2) || !w.revoked(n3) || exists(w.path("members/n2")) || exists(w.path("members/n2.tar")) {
 		t.Error("n2 must be revoked and lose its files, and n3's old machine must stay revoked")
 	}
@@ -246,6 +250,7 @@ func TestUnusedFirstData(t *testing.T) {
 	if exists(w.path(permitDir + "/n1")) {
 		t.Error("used first data has returned")
 	}
+	w.says(w.init(initFlags{revoke: []string{"n3"}}), "still has first data", "tar -x", "!bootstrap")
 	w.edit("n3: 10.0.0.3", "n3: 10.0.0.3\n  n4: 10.0.0.4")
 	w.refuse("still has first data", initFlags{})
 	w.now = w.now.Add(permitLifetime)

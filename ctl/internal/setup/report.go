@@ -81,9 +81,12 @@ func (p *plan) report() *report {
 		r.then("Install the files.", p.forEachMember(p.install("$name", "$host")))
 		p.addRestart(r)
 	}
-	if len(p.savedPermits()) > 0 {
-		r.Next = nil
+	switch unused := len(p.savedPermits()) > 0; {
+	case unused && len(r.Next) == 0:
 		p.addFounding(r)
+	case unused: // the steps of a change never include the first data
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s still has first data: if the cluster runs, delete that folder; "+
+			"otherwise skip these steps, and repeat the command without flags for the steps that start the cluster", p.path(permitDir)))
 	}
 	if len(r.Next) > 0 {
 		r.then("Check the cluster.", p.awaitHealth(), p.asAdmin("status"))
@@ -193,7 +196,7 @@ func (p *plan) addMove(r, afterwards *report, old, m member) {
 		return
 	}
 	r.then("Announce the new address of "+m.Name+", and stop the member. The cluster is unavailable until the member is back.",
-		p.asAdmin("member update %s --peer-urls %s --endpoints %s", m.Name, url, cli.Quoted(old.clientURL())), stop)
+		p.asAdmin("member update %s --peer-urls %s", m.Name, url)+" --endpoints "+cli.Quoted(old.clientURL()), stop)
 	if old.Host != m.Host {
 		afterwards.then("Copy the data of "+m.Name+", unless both addresses belong to one machine.",
 			fmt.Sprintf("ssh root@%s tar -cC /var/lib/holdfast . | ssh root@%s tar -xC /var/lib/holdfast", old.Host, m.Host))

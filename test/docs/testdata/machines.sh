@@ -11,7 +11,7 @@ ssh() (
 	shift
 	cd "$top/machines/$machine" || exit
 	PATH=$PWD/usr/bin:$PATH
-	unset HOLDFAST_{ENDPOINTS,CACERT,CERT,KEY}
+	unset HOLDFAST_{ENDPOINTS,CONTEXT}
 	eval "$*"
 )
 
@@ -30,7 +30,19 @@ apt() {
 	[ -e etc/holdfast/holdfast.yaml ] || cp "$top/packaged.yaml" etc/holdfast/holdfast.yaml
 }
 
-chown() { ls "${@:2}" >/dev/null; }
+# tar makes the absolute paths in unpacked settings relative to the machine.
+tar() {
+	command tar "$@" || return
+	if [ "$1" = -xC ]; then sed -Ei 's, /(etc|var)/, \1/,; s,=/etc/,=etc/,' etc/holdfast/holdfast.yaml; fi
+}
+
+# edit OLD NEW replaces a text of the description.
+edit() {
+	local text=$(<prod/cluster.yaml)$'\n'
+	[[ $text == *"$1"* ]] && printf %s "${text/"$1"/"$2"}" >prod/cluster.yaml
+}
+
+hosts() { cut -d' ' -f2 prod/hosts; }
 
 sudo() {
 	if [ "$1" = -u ]; then shift 2; fi
@@ -51,6 +63,8 @@ running() { [ -e member.pid ] && grep -qs '^State:.[^Z]' "/proc/$(<member.pid)/s
 # systemctl VERB [--now] [--no-block] holdfast. As with Type=notify, a start returns when the member serves.
 systemctl() {
 	local log=$top/$machine.log lines
+	if [[ $* == *holdfast-archive ]]; then return 0; fi
+	sed -Ei 's, /etc/, etc/,' etc/holdfast/holdfast.yaml # for lines that were copied from the workstation
 	if [[ $1 =~ stop|restart|disable ]] && running; then
 		kill "$(<member.pid)"
 		while running; do sleep 0.05; done
