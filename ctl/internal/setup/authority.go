@@ -60,7 +60,7 @@ func loadAuthority(dir string) (a *authority, err error) {
 
 // loadList refuses a missing list, because a new list would readmit the revoked certificates.
 func (a *authority) loadList(file string) error {
-	revocations, err := tlsfiles.ReadRevocations(file)
+	revocations, err := tlsfiles.ReadRevocations(file, a.trusted...)
 	if err != nil {
 		return err
 	}

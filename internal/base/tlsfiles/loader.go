@@ -159,7 +159,9 @@ func (l *Loader) addRevocations() {
 	}
 	f := &file{path: l.files.CRL, bytesMax: listBytesMax}
 	l.parts = append(l.parts, &part{files: []*file{f}, load: func(s *Set) (string, error) {
-		revoked, err := parseFile(f, "revocation list", parseRevocations)
+		revoked, err := parseFile(f, "revocation list", func(content []byte) (*Revocations, error) {
+			return parseRevocations(content, s.CAs...)
+		})
 		s.Revoked = cmp.Or(revoked, s.Revoked)
 		return f.path, err
 	}})
@@ -176,7 +178,8 @@ func (l *Loader) Current() *Set {
 		for _, f := range p.files {
 			changed = f.refresh() || changed
 		}
-		if !changed {
+		retry := next != nil && p.failure.Err != nil // a revocation list may have arrived before its CA
+		if !changed && !retry {
 			continue
 		}
 		if next == nil {

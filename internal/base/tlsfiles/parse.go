@@ -1,8 +1,10 @@
 package tlsfiles
 
 import (
+	"bytes"
 	"cmp"
 	"crypto"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -28,9 +30,10 @@ func ReadCertificates(path string) ([]*x509.Certificate, error) {
 // ReadKey returns the first private key of a file.
 func ReadKey(path string) (crypto.Signer, error) { return read(path, fileBytesMax, parseKey) }
 
-// ReadRevocations returns the union of a file's revocation lists. Any damaged block is an error.
-func ReadRevocations(path string) (*Revocations, error) {
-	return read(path, listBytesMax, parseRevocations)
+// ReadRevocations returns the union of a file's revocation lists. Any damaged block is an error, and so is a wrong
+// signature on a list whose issuer is among cas.
+func ReadRevocations(path string, cas ...*x509.Certificate) (*Revocations, error) {
+	return read(path, listBytesMax, func(content []byte) (*Revocations, error) { return parseRevocations(content, cas...) })
 }
 
 // ReadFile returns the unparsed content of a certificate's or key's file, within the limits of ReadCertificates.
@@ -238,13 +241,13 @@ func (r *Revocations) Serials() (serials []*big.Int) {
 }
 
 // parseRevocations skips no damaged block, because the certificates that the block lists would be accepted.
-func parseRevocations(content []byte) (*Revocations, error) {
+func parseRevocations(content []byte, cas ...*x509.Certificate) (*Revocations, error) {
 	r, lists := &Revocations{entries: map[certificateID]bool{}}, 0
 	for _, b := range splitBlocks(content) {
 		if b.is("CERTIFICATE", "KEY") {
 			continue
 		}
-		if err := cmp.Or(b.err, r.add(b.der)); err != nil {
+		if err := cmp.Or(b.err, r.add(b.der, cas)); err != nil {
 			return nil, b.fault(err)
 		}
 		lists++
@@ -259,9 +262,16 @@ func parseRevocations(content []byte) (*Revocations, error) {
 var certificateIssuer = asn1.ObjectIdentifier{2, 5, 29, 29}
 
 // add adds the entries of one list.
-func (r *Revocations) add(der []byte) error {
+func (r *Revocations) add(der []byte, cas []*x509.Certificate) error {
 	list, err := x509.ParseRevocationList(asVersion2(der))
 	if err != nil {
+		return err
+	}
+	var original struct{ Signed asn1.RawValue }
+	if decodes(der, &original) {
+		list.RawTBSRevocationList = original.Signed.FullBytes // without the field that asVersion2 inserts
+	}
+	if err := checkSignature(list, cas); err != nil {
 		return err
 	}
 	issuer := canonicalName(list.Issuer)
@@ -285,8 +295,35 @@ func (r *Revocations) add(der []byte) error {
 	return nil
 }
 
+// checkSignature detects damage, such as a changed serial number. It accepts a list whose issuer isn't among cas, and
+// a signature that crypto/x509 can't verify. Unlike RevocationList.CheckSignatureFrom, it demands no key usage.
+func checkSignature(list *x509.RevocationList, cas []*x509.Certificate) (fault error) {
+	for _, ca := range cas {
+		if !namesIssuer(list, ca) {
+			continue
+		}
+		if key, ok := ca.PublicKey.(*rsa.PublicKey); ok && key.N.BitLen() < 1024 { // crypto/rsa refuses such keys
+			return nil
+		}
+		err := ca.CheckSignature(list.SignatureAlgorithm, list.RawTBSRevocationList, list.Signature)
+		if err == nil || errors.Is(err, x509.ErrUnsupportedAlgorithm) || errors.As(err, new(x509.InsecureAlgorithmError)) {
+			return nil
+		}
+		fault = fmt.Errorf("the list is damaged, or is from another CA with the name %q (%w): replace it with the trusted CA's current list", ca.Subject, err)
+	}
+	return fault
+}
+
+// namesIssuer prefers the key identifier, which tells CAs of one name apart, and survives damage to the issuer's name.
+func namesIssuer(list *x509.RevocationList, ca *x509.Certificate) bool {
+	if len(list.AuthorityKeyId) > 0 && len(ca.SubjectKeyId) > 0 {
+		return bytes.Equal(list.AuthorityKeyId, ca.SubjectKeyId)
+	}
+	return canonicalName(list.Issuer) == canonicalName(ca.Subject)
+}
+
 // asVersion2 inserts the version field that a list of version 1 lacks (RFC 5280 §5.1), because
-// crypto/x509 reads only version 2. The signature becomes invalid, but is never verified.
+// crypto/x509 reads only version 2.
 func asVersion2(der []byte) []byte {
 	var list struct{ Signed, Algorithm, Signature asn1.RawValue }
 	if !decodes(der, &list) || len(list.Signed.Bytes) == 0 || list.Signed.Bytes[0] == asn1.TagInteger {

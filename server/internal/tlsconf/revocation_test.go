@@ -9,10 +9,13 @@ import (
 	"encoding/asn1"
 	"math/big"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
 )
 
 // numbered is a certificate with a chosen serial number. "openssl ca" numbers the certificates of every CA from 1000.
@@ -103,4 +106,74 @@ func TestRevocationByIssuerAndSerial(t *testing.T) {
 			t.Errorf("%s: %v; want revoked: %t", name, err, c.revoked)
 		}
 	}
+}
+
+func TestNoFlippedBitAdmitsARevokedClient(t *testing.T) {
+	ca := issueNumbered(t, nil, "root CA", 1)
+	client, list := issueNumbered(t, ca, "retired", 1000), ca.list(t, 1000)
+	dir := t.TempDir()
+	for i := range list {
+		damaged := slices.Clone(list)
+		damaged[i] ^= 1 << (i % 8)
+		loader, err := loadList(t, dir, damaged, ca)
+		if err == nil && !loader.Current().Revoked.Has(client.Certificate) {
+			t.Errorf("damage at byte %d admits the client", i)
+		}
+	}
+}
+
+func TestCorrectListsAreAccepted(t *testing.T) {
+	old, renewed := issueNumbered(t, nil, "root CA", 1), issueNumbered(t, nil, "root CA", 2)
+	unidentified, restricted := *old.Certificate, *old.Certificate
+	unidentified.IsCA, unidentified.SubjectKeyId = false, nil // crypto/x509 gives every CA a key identifier
+	restricted.KeyUsage = x509.KeyUsageCertSign
+	reissued := func(template *x509.Certificate) *numbered {
+		der, err := x509.CreateCertificate(rand.Reader, template, template, old.key.Public(), old.key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &numbered{Certificate: &x509.Certificate{Raw: der}}
+	}
+	for name, c := range map[string]struct {
+		issuer  *numbered
+		trusted []*numbered
+	}{
+		"an intermediate CA that isn't in the file": {issueNumbered(t, old, "issuing CA", 3), []*numbered{old}},
+		"two CAs of one name":                       {renewed, []*numbered{old, renewed}},
+		"a retired CA of the same name":             {old, []*numbered{renewed}},
+		"a namesake without a key identifier":       {renewed, []*numbered{reissued(&unidentified), renewed}},
+		"a CA without cRLSign":                      {old, []*numbered{reissued(&restricted)}},
+	} {
+		if _, err := loadList(t, t.TempDir(), c.issuer.list(t, 1000), c.trusted...); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+
+	dir := t.TempDir()
+	loader, err := loadList(t, dir, old.list(t, 1000), reissued(&unidentified))
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeIn(t, dir, "list", renewed.list(t, 100_000))
+	early := loader.Current()
+	writeIn(t, dir, "ca", renewed.Raw)
+	if late := loader.Current(); len(early.Failures) != 1 || len(late.Failures) != 0 || late.Revoked == early.Revoked {
+		t.Errorf("a list that arrives before its CA: failures %v, then %v", early.Failures, late.Failures)
+	}
+}
+
+func loadList(t *testing.T, dir string, list []byte, trusted ...*numbered) (*tlsfiles.Loader, error) {
+	var cas []byte
+	for _, ca := range trusted {
+		cas = append(cas, ca.Raw...)
+	}
+	return tlsfiles.New(Files{CA: writeIn(t, dir, "ca", cas), CRL: writeIn(t, dir, "list", list)}, tlsfiles.Options{})
+}
+
+func writeIn(t *testing.T, dir, name string, content []byte) string {
+	path := filepath.Join(dir, name)
+	if err := os.WriteFile(path, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }

@@ -156,11 +156,11 @@ func (p *certPlan) beginList() error {
 	if fileExists(path) && !p.copiesList() {
 		return nil
 	}
-	listed, err := readRevoked(path)
+	listed, err := readRevoked(p.authority.Cert, path)
 	if err != nil {
 		return err
 	}
-	revoked, err := readRevoked(path, p.caPath(revokedList))
+	revoked, err := readRevoked(p.authority.Cert, path, p.caPath(revokedList))
 	if err != nil || fileExists(path) && len(revoked) == len(listed) {
 		return err
 	}
@@ -184,7 +184,7 @@ func (p *certPlan) addRevoked() error {
 	if p.copiesList() {
 		paths = append(paths, p.path(revokedList))
 	}
-	revoked, err := readRevoked(paths...)
+	revoked, err := readRevoked(p.authority.Cert, paths...)
 	if err != nil {
 		return err
 	}
@@ -222,12 +222,12 @@ func (p *certPlan) addList(revoked []*x509.Certificate, paths ...string) error {
 
 // readRevoked returns the distinct certificates on the lists that exist, with their serial numbers only: the next list
 // needs no more.
-func readRevoked(paths ...string) (certs []*x509.Certificate, err error) {
+func readRevoked(ca *x509.Certificate, paths ...string) (certs []*x509.Certificate, err error) {
 	for _, path := range paths {
 		if !fileExists(path) {
 			continue
 		}
-		list, err := tlsfiles.ReadRevocations(path)
+		list, err := tlsfiles.ReadRevocations(path, ca)
 		if err != nil {
 			return nil, err
 		}

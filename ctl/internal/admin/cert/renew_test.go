@@ -389,6 +389,19 @@ func TestCAHasOneRevocationList(t *testing.T) {
 	expectSerials(3, "n2")
 }
 
+func TestDamagedListIsNotSignedAgain(t *testing.T) {
+	t.Chdir(t.TempDir())
+	expectRun(t, "cert tls", 0)
+	expectRun(t, "cert tls --revoke tls/client.crt", 0)
+	list := certOK(os.ReadFile("tls/revoked.crl"))
+	serial := certOK(x509.ParseRevocationList(list)).RevokedCertificateEntries[0].SerialNumber.Bytes()
+	list[strings.Index(string(list), string(serial))+len(serial)-1] ^= 1
+	fileOK(os.WriteFile("tls/revoked.crl", list, 0o644))
+	if _, err := holdfast(t, "cert", "tls", "--revoke", "tls/peer.crt"); err == nil || !strings.Contains(err.Error(), "damaged") {
+		t.Errorf("got %v, want an error about the damage", err)
+	}
+}
+
 func TestRenewalRefusesAnOversizedKey(t *testing.T) {
 	t.Chdir(t.TempDir())
 	expectRun(t, "cert tls --hosts 127.0.0.1", 0)
