@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/recovery"
@@ -117,6 +118,11 @@ type SnapshotCheck struct {
 // costs nothing it may also be one that was being written when the machine stopped.
 func (c *DataCheck) Damaged() bool {
 	return c.Reason != "" || len(c.Log.Lost) > 0 || slices.ContainsFunc(c.Snapshots, func(s SnapshotCheck) bool { return s.Damage != "" })
+}
+
+// FolderRefused reports whether the folder "member" makes the next start fail, even if the data is intact.
+func (c *DataCheck) FolderRefused() bool {
+	return c.SetAside == "" && strings.HasPrefix(c.FolderNotice, refusalNotice)
 }
 
 // CheckData reads all of a stopped member's data and changes nothing.

@@ -175,6 +175,9 @@ func moveEtcdFiles(d datadir.Dirs) (command, database string) {
 	return command, filepath.Join(to, "snap", "db")
 }
 
+// refusalNotice begins each FolderNotice that predicts a refusal.
+const refusalNotice = "the next start will be refused"
+
 // FolderNotice returns a sentence if the folder "member" keeps the next start from simply using the
 // data: the start would reset the member, import a database, or be refused. Otherwise
 // FolderNotice returns "". It changes nothing, and works while the member runs.
@@ -194,7 +197,7 @@ func (d DataDirs) FolderNotice() (string, error) {
 		return etcdNotice(f, why), nil
 	case state == datadir.Seeded:
 		if _, err := readSeed(f); err != nil {
-			return "the next start will be refused: " + err.Error(), nil
+			return refusalNotice + ": " + err.Error(), nil
 		}
 		return fmt.Sprintf("the next start imports %s, and sets any other data aside; to start without that restore, run `%s`",
 			shellPath(f.Seed()), cancelSeed(f)), nil
@@ -202,11 +205,11 @@ func (d DataDirs) FolderNotice() (string, error) {
 		return etcdNotice(f, errEtcdBeside), nil
 	}
 	if err := refuseFolder(f, state); err != nil {
-		return "the next start will be refused: " + err.Error(), nil
+		return refusalNotice + ": " + err.Error(), nil
 	}
 	return "", nil
 }
 
 func etcdNotice(d datadir.Dirs, why error) string {
-	return fmt.Sprintf("the next start will be refused with a list of commands to choose from: %s holds etcd's files: %v", shellPath(d.Folder.Files), why)
+	return refusalNotice + fmt.Sprintf(" with a list of commands to choose from: %s holds etcd's files: %v", shellPath(d.Folder.Files), why)
 }

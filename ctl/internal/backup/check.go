@@ -32,8 +32,8 @@ start, and the next step. It modifies nothing and works on a read-only mount.
 
 DIR is the member's data directory, or set-aside data such as DIR/member/set-aside/1, which can be
 read while the member runs. The exit code is 65 if anything is damaged, even if the member
-can repair the damage. It is 74 if data can't be read because of I/O errors; such data may
-be intact, so check the disk first.`,
+can repair the damage, or if the start would be refused. It is 74 if data can't be read because
+of I/O errors; such data may be intact, so check the disk first.`,
 		Example: `  holdfast check /var/lib/holdfast
   holdfast check -o json /var/lib/holdfast`,
 		Args: cli.ExactArgs(1),
@@ -76,6 +76,8 @@ func printCheck(p *cli.Printer, c *offline.DataCheck) error {
 		Next string `json:"next"`
 	}{c, stepLabels().ReplaceAllString(strings.TrimSpace(steps), "")}
 	switch err := p.Print(report, "%s%s", dataCheckText(c), steps); {
+	case err == nil && !c.Damaged() && c.FolderRefused():
+		return cli.ExitWith(cli.ExitData, fmt.Errorf("the member won't start with %s", c.DataDir))
 	case err != nil || !c.Damaged():
 		return err
 	case len(c.ReadErrors) > 0:

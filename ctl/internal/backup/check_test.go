@@ -24,6 +24,16 @@ func TestFileInsteadOfDataDirectory(t *testing.T) {
 	}
 }
 
+func TestCheckFailsIfTheStartWouldBeRefused(t *testing.T) {
+	dir, saved := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "member")
+	servertest.Start(t, 1, func(c *server.Config) { c.DataDir = dir }).Stop(0)
+	folder := filepath.Join(dir, "member")
+	if err := errors.Join(os.CopyFS(saved, os.DirFS(folder)), os.Rename(saved, filepath.Join(folder, "member"))); err != nil {
+		t.Fatal(err)
+	}
+	expectRun(t, "check "+dir, cli.ExitData, "the member won't start")
+}
+
 // Every command names a failed read before it mentions a loss.
 func TestReadErrorsComeFirst(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
