@@ -38,6 +38,9 @@ func TestAdviceCarriesTheContext(t *testing.T) {
 	deletion := paste(shell(home, `unset ETCDCTL_ENDPOINTS; HOLDFAST_CONTEXT=$C holdfast del /app`, 1), "deleted 1")
 	paste(deletion, "")
 	paste(shell(home, `holdfast --context "$C" get /app`, 1), "kept")
+	if got := shell(home, `unset ETCDCTL_ENDPOINTS; HOLDFAST_CONTEXT=$C holdfast lock job -- sh -c 'cd / && holdfast get /app/a'`, 0); !strings.Contains(got, "kept") {
+		t.Errorf("a child in another directory printed %q", got)
+	}
 }
 
 func TestStatusConnectsWithTheMembersSettings(t *testing.T) {

@@ -63,10 +63,18 @@ func (f *Flags) bindContext(cmd *cobra.Command) {
 	flag := &contextFlag{flags: f}
 	cmd.Flags().Var(flag, "context", "YAML file with a cluster's endpoints, certificates and user; other flags override the file ($HOLDFAST_CONTEXT)")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		defer anchorContextVariable()
 		if flag.path != "" {
 			return cli.ExitWith(cli.ExitConfig, f.useContextFlag(cmd.Flags(), flag))
 		}
 		return cli.ExitWith(cli.ExitConfig, f.useContextVariable(cmd.Flags()))
+	}
+}
+
+// anchorContextVariable makes $HOLDFAST_CONTEXT absolute, because a child process may change its directory.
+func anchorContextVariable() {
+	if path := os.Getenv("HOLDFAST_CONTEXT"); path != "" {
+		_ = os.Setenv("HOLDFAST_CONTEXT", absolute(path)) // fails only for binary data
 	}
 }
 
