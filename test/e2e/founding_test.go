@@ -101,6 +101,9 @@ func TestFoundersNameTheDifferingSetting(t *testing.T) {
 			o.do(mistaken.Start(mistake(c)))
 			o.expectLogged(first, setting+" differs on "+mistaken.Name)
 			o.expectLogged(mistaken, setting+" differs on ")
+			if setting == "--initial-cluster-state" { // the founder learns this difference only from the requests to join
+				o.expectStatus(first, setting+" differs on "+mistaken.Name)
+			}
 			said, _ := holdfast(t, "status", "--endpoints", first.ClientURL+","+mistaken.ClientURL) // fails while the members wait
 			for _, m := range c.Members {
 				said += string(must(m.Log())(t))

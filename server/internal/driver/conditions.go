@@ -279,7 +279,14 @@ func missingFounders(st raft.Status, links []tcp.PeerStats) (missing []raft.Memb
 	return missing
 }
 
-// nameFounders formats members as --initial-cluster lists them.
+// JoinFailed implements peerhttp.Member. It keeps only the reasons of members in --initial-cluster, which bounds their number.
+func (m *Member) JoinFailed(name, why string) {
+	if _, listed := m.set.PeerURLs[name]; listed {
+		m.failedJoins.Store(name, why)
+	}
+}
+
+// nameFounders formats members as --initial-cluster lists them, each with the reason of its last failed join.
 func (m *Member) nameFounders(founders []raft.Member) string {
 	var names []string
 	for _, founder := range founders {
@@ -287,6 +294,9 @@ func (m *Member) nameFounders(founders []raft.Member) string {
 		for name, urls := range m.set.PeerURLs {
 			if strings.Join(urls, ",") == founder.Address {
 				text = name + "=" + founder.Address
+				if why, failed := m.failedJoins.Load(name); failed {
+					text += fmt.Sprintf(" (its last attempt to join failed: %s)", why)
+				}
 			}
 		}
 		names = append(names, text)

@@ -3,6 +3,7 @@ package driver
 import (
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -48,7 +49,8 @@ type Member struct {
 	keys    *peering.Keyring
 	keyFile keyFile
 
-	leaving atomic.Bool // see MarkLeaving
+	leaving     atomic.Bool // see MarkLeaving
+	failedJoins sync.Map    // see JoinFailed
 }
 
 var _ api.Backend = (*Member)(nil)

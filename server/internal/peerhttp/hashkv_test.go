@@ -22,6 +22,8 @@ import (
 // oneState is a Viewer over a fixed state.
 type oneState struct{ *state.State }
 
+func (oneState) JoinFailed(name, why string) {}
+
 func (s oneState) View(context.Context, bool) (*state.View, error) { return s.State.View(), nil }
 
 func (s oneState) StateHashes() replica.MemberHashes { return replica.MemberHashes{} }

@@ -37,12 +37,13 @@ func headerText(s string) string {
 	return strings.TrimSpace(s[:min(len(s), reasonMax)])
 }
 
-// logRejected logs the reason for a failed join, if the request contains one.
+// logRejected logs the reason for a failed join, and passes it to the member, if the request contains one.
 func (h *handler) logRejected(r *http.Request) {
 	reason, name := headerText(r.Header.Get(rejectedHeader)), headerText(r.Header.Get(rejectedNameHeader))
 	if reason == "" {
 		return
 	}
+	h.member.JoinFailed(name, reason)
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
 		host = r.RemoteAddr // a unix socket has no port

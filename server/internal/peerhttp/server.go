@@ -46,6 +46,8 @@ type Member interface {
 	OwnCapacity() int64
 	Status() api.Status
 	ChangeMember(ctx context.Context, change replica.MemberChange) (*state.Result, error)
+	// JoinFailed records why the named member has failed to join, as that member reports.
+	JoinFailed(name, why string)
 	Intact
 }
 
