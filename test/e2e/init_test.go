@@ -148,6 +148,7 @@ func TestInit(t *testing.T) {
 	d.run("admit", d.in("prod"), "app", "/app/", "--timeout=1m")
 	d.await("OK", appFiles, "n2", "put", "/app/a", "kept")
 	d.checkRefusals()
+	d.checkReusedName()
 
 	// A replaced machine rejoins, and its old keys are refused.
 	check(t, os.CopyFS(d.in("lost"), os.DirFS(d.in("prod/members/n3"))))
@@ -212,6 +213,27 @@ func (d *described) checkRefusals() {
 	if page, err := d.get(d.url("http", "n1", 2, "/metrics"), ""); !strings.Contains(page, "etcd_server_has_leader") {
 		d.Errorf("no metrics: %v", err)
 	}
+}
+
+// checkReusedName checks that a new application shares neither keys nor a login with a retired one of the same name.
+func (d *described) checkReusedName() {
+	admit := func(prefix string) []string { return []string{"admit", d.in("prod"), "old", prefix, "--timeout=1m"} }
+	refused := func(action string) {
+		d.Helper()
+		if out, err := holdfast(d.T, admit("/new/")...); err == nil || !strings.Contains(fmt.Sprint(out, err), action) {
+			d.Fatalf("want a refusal with %q, got %v\n%s", action, err, out)
+		}
+	}
+	d.run(admit("/other")...)
+	must(d.as(adminFiles, "n1", "user", "delete", "old"))(d)
+	check(d.T, os.RemoveAll(d.in("prod/apps/old")))
+	refused("role delete old")
+	must(d.as(adminFiles, "n1", "role", "delete", "old"))(d)
+	refused("--revoke old")
+	d.run("init", d.in("prod"), "--revoke", "old")
+	d.run(admit("/new/")...)
+	d.await("OK", "prod/apps/old/client", "n1", "put", "/new/a", "b")
+	d.await("permission denied", "prod/apps/old/client", "n1", "get", "/other")
 }
 
 // requireNoFounding waits until each member has exited because it has no cluster to join.

@@ -42,7 +42,7 @@ func RestoreUnlessNewer(file, revision string) string {
 		" or later, continue from the most advanced disk (holdfast recover --help). Only otherwise " + RestoreAll(file)
 }
 
-const renew = "renew the certificate (holdfast cert DIR --renew) or rotate the CA, and replace the files; no restart is needed"
+const renew = "renew the certificate (holdfast init DIR --renew, or without init, holdfast cert DIR --renew) or rotate the CA, and replace the files; no restart is needed"
 
 var startOrRecover = reason.StartOrRecover("DIR")
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -129,12 +130,42 @@ func (a *admission) connectAndGrant(ctx context.Context, p *plan, r *report) err
 	c, err := clientv3.New(clientv3.Config{Endpoints: p.endpoints(), TLS: secure, Context: ctx, Logger: zap.NewNop()})
 	if err == nil {
 		defer c.Close()
+		var leftovers []string
+		if leftovers, err = a.leftovers(ctx, c, p); leftovers != nil {
+			return fmt.Errorf("the new user %s would inherit from an earlier holder of that name: choose another name, or first %s", a.name, strings.Join(leftovers, ", and "))
+		}
+	}
+	if err == nil {
 		err = a.grant(ctx, c, r)
 	}
 	if err != nil {
 		return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("the cluster has not admitted %s (%w): run %s, and then repeat the command", a.name, err, p.asAdmin("status")))
 	}
 	return nil
+}
+
+// leftovers returns the actions that must precede the creation of the user. A deleted user leaves its role and its
+// certificates behind, so the new application would get the old one's keys, and the old application the new one's.
+func (a *admission) leftovers(ctx context.Context, c *clientv3.Client, p *plan) (actions []string, err error) {
+	if _, err := c.UserGet(ctx, a.name); !errors.Is(err, rpctypes.ErrUserNotFound) {
+		return nil, err
+	}
+	role, err := c.RoleGet(ctx, a.name)
+	if err != nil && !errors.Is(err, rpctypes.ErrRoleNotFound) {
+		return nil, err
+	}
+	if err == nil && slices.ContainsFunc(role.Perm, func(old *authpb.Permission) bool { return string(old.Key) != a.prefix }) {
+		actions = append(actions, "delete its role with "+p.asAdmin("role delete %s", a.name))
+	}
+	// An application that has kept its folder is the same application, as after the restore of an older backup.
+	if exists(p.path("apps", a.name)) || !exists(p.path("ca", "issued", a.name)) {
+		return actions, nil
+	}
+	valid, err := p.validIssued(a.name)
+	if valid != nil {
+		actions = append(actions, fmt.Sprintf("revoke its certificates with holdfast init %s --revoke %s, and install the files", cli.Quoted(p.dir), a.name))
+	}
+	return actions, err
 }
 
 // grant creates whatever the cluster lacks of the user, the role and the permission.

@@ -82,12 +82,12 @@ func (a *authority) isRevoked(cert *x509.Certificate) bool {
 	return slices.ContainsFunc(a.revoked, func(c *x509.Certificate) bool { return c.SerialNumber.Cmp(cert.SerialNumber) == 0 })
 }
 
-// revokeIssued revokes a holder's unexpired certificates for which lost is true, and reports whether there were any.
-func (p *plan) revokeIssued(holder string, lost func(*x509.Certificate) bool) (found bool, err error) {
+// validIssued returns a holder's certificates that are neither expired nor revoked.
+func (p *plan) validIssued(holder string) (valid []*x509.Certificate, err error) {
 	dir := p.path("ca", "issued", holder)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	for _, entry := range entries {
 		if filepath.Ext(entry.Name()) != ".crt" {
@@ -95,13 +95,24 @@ func (p *plan) revokeIssued(holder string, lost func(*x509.Certificate) bool) (f
 		}
 		cert, err := pki.LoadCertificate(filepath.Join(dir, entry.Name()))
 		if err != nil {
-			return false, fmt.Errorf("%w; restore or remove that copy of a certificate", err)
+			return nil, fmt.Errorf("%w; restore or remove that copy of a certificate", err)
 		}
-		if lost(cert) && p.now.Before(cert.NotAfter) && !p.ca.isRevoked(cert) {
+		if p.now.Before(cert.NotAfter) && !p.ca.isRevoked(cert) {
+			valid = append(valid, cert)
+		}
+	}
+	return valid, nil
+}
+
+// revokeIssued revokes a holder's unexpired certificates for which lost is true, and reports whether there were any.
+func (p *plan) revokeIssued(holder string, lost func(*x509.Certificate) bool) (found bool, err error) {
+	valid, err := p.validIssued(holder)
+	for _, cert := range valid {
+		if lost(cert) {
 			p.ca.revoked, p.ca.list, found = append(p.ca.revoked, cert), nil, true
 		}
 	}
-	return found, nil
+	return found, err
 }
 
 // planRevocations revokes the certificates of the named holders, and of each machine that the description has dropped.

@@ -153,7 +153,7 @@ func bootstrap(cfg server.Config, configFile string, input io.Reader, now time.T
 		CommandLine: fmt.Sprintf("holdfast bootstrap --config-file %s <%s/%s", cli.Quoted(configFile), permitDir, p.Member),
 	})
 	if errors.Is(err, replica.ErrHasData) || errors.Is(err, offline.ErrRunning) {
-		return got, fmt.Errorf("%s already has data in %s, so nothing was changed: if that data belongs to this cluster, delete the file of the first data; "+
+		return got, fmt.Errorf("%s already has data in %s, so nothing was changed: if that data belongs to this cluster, delete the file of the first data, and start the member; "+
 			"if the machine has run another member, stop it, and run holdfast recover --set-aside %s", cfg.Name, cfg.DataDir, cli.Quoted(cfg.DataDir))
 	}
 	return got, err

@@ -26,7 +26,8 @@
 //  2. The documented step deletes each permit after its use, and no machine's files contain a permit.
 //  3. A permit expires after a day, for copies in a playbook or in a machine's user data.
 //
-// A permit that is repeated despite these rules gives a member the data from before the first election. Peers that have
-// met the member's earlier data refuse that member until the operator sets its data aside. Only copies of a majority's
-// permits, used within the day on empty disks, would found the cluster again.
+// A permit that is repeated despite these rules gives a member the data from before the first election. That data has no
+// lineage. Peers that have met the member's earlier data therefore refuse the member as another lineage, and the member
+// doesn't rejoin by itself: the operator stops it, runs "holdfast recover --set-aside", and starts it. Only copies of a
+// majority's permits, used within the day on empty disks, would found the cluster again.
 package setup

@@ -3,10 +3,12 @@ package setup
 import (
 	"archive/tar"
 	"crypto/x509"
+	"errors"
 	"io"
 	"io/fs"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -202,6 +204,38 @@ func TestChangesOfMembers(t *testing.T) {
 	w.says(w.init(initFlags{revoke: []string{"n4", "n5"}}), "moved n4", "moved n5")
 	if exists(w.path(permitDir)) || w.read("ca/ca.key") != ca {
 		t.Error("a later run has written first data, or replaced the CA")
+	}
+}
+
+// TestPastedSteps runs the first printed step in a shell, with programs that only log their arguments.
+func TestPastedSteps(t *testing.T) {
+	const ssh = `ssh() { shift; echo "$*"; }; `
+	for _, c := range []struct {
+		members        []string
+		from, to, want string
+	}{
+		{founders, "  n2: 10.0.0.2\n", "", "systemctl disable --now holdfast && holdfast recover --set-aside '/srv/my data'\n"},
+		{founders[:1], "10.0.0.1", "10.0.0.7", "systemctl disable --now holdfast\n"},
+	} {
+		w := newWorkstation(t)
+		w.init(initFlags{}, c.members...)
+		w.remove(permitDir)
+		w.edit("settings:\n", "settings:\n  data-dir: /srv/my data\n")
+		w.init(initFlags{})
+		w.edit(c.from, c.to)
+		r, err := new(initFlags).run(w.dir, nil, w.now)
+		w.must(err)
+		w.says(r.text(), "!/var/lib/holdfast")
+		step := strings.Join(r.Next[0].Commands, "\n")
+		for cluster, want := range map[string]string{"true": c.want, "false": ""} {
+			got, err := exec.Command("sh", "-c", ssh+"holdfast() { "+cluster+"; }; "+step+"\ntrue").Output()
+			if errors.Is(err, exec.ErrNotFound) {
+				t.Skip("the steps need a POSIX shell")
+			}
+			if err != nil || string(got) != want {
+				t.Errorf("if the cluster's answer is %s, the machine runs %q (%v), want %q; the step is:\n%s", cluster, got, err, want, step)
+			}
+		}
 	}
 }
 

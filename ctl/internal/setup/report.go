@@ -101,10 +101,11 @@ func (p *plan) report() *report {
 }
 
 func (p *plan) addFounding(r *report) {
-	r.then("Install Holdfast's package on each machine, and then the files. Keep "+p.dir+" secret, and back it up.", p.forEachMember(p.install("$name", "$host")))
+	r.then("Install Holdfast's package on each machine, and then the files. Keep "+p.dir+" secret.", p.forEachMember(p.install("$name", "$host")))
 	r.then("Within a day, give each member its first data, and start it. No later procedure has this step.", p.forEachMember(fmt.Sprintf(
 		"ssh root@$host holdfast bootstrap --config-file %s/holdfast.yaml <%s/$name &&\n  rm %[2]s/$name && ssh -n root@$host systemctl enable --now --no-block holdfast",
 		configDir, p.word(permitDir))))
+	r.then("Back up " + p.dir + ", without any first data that is left.")
 }
 
 func (p *plan) addRestart(r *report) {
@@ -152,8 +153,7 @@ func (p *plan) reportMembers(r, afterwards *report) {
 	for _, old := range p.last.Members {
 		if _, stays := memberNamed(p.members, old.Name); !stays {
 			r.change("removed %s at %s", old.Name, old.Host)
-			r.then("Remove "+old.Name+". Skip the second command if its machine is gone.", p.asAdmin("member remove %s", old.Name),
-				fmt.Sprintf("ssh root@%s 'systemctl disable --now holdfast && holdfast recover --set-aside /var/lib/holdfast'", old.Host))
+			p.addRemoval(r, old)
 		}
 	}
 	for _, m := range p.members {
@@ -182,6 +182,15 @@ func (p *plan) reportMembers(r, afterwards *report) {
 	}
 }
 
+// onSuccess joins two commands, so that a pasted step doesn't stop a member after the cluster has refused the change.
+func onSuccess(first, second string) string { return first + " &&\n  " + second }
+
+func (p *plan) addRemoval(r *report, old member) {
+	retire := "systemctl disable --now holdfast && holdfast recover --set-aside " + cli.Quoted(p.dataDir(old))
+	r.then("Remove "+old.Name+"; ssh fails if its machine is gone. If the cluster refuses the removal, don't continue, because the new files shut "+old.Name+" out.",
+		onSuccess(p.asAdmin("member remove %s", old.Name), "ssh root@"+old.Host+" "+cli.Quoted(retire)))
+}
+
 // withoutAdvice hides the flags and certificates that "holdfast member" proposes, because the installed files have both.
 const withoutAdvice = " >/dev/null"
 
@@ -191,15 +200,16 @@ func (p *plan) addMove(r, afterwards *report, old, m member) {
 	stop, start := "ssh root@"+old.Host+" systemctl disable --now holdfast", "ssh root@"+m.Host+" systemctl enable --now holdfast"
 	url := cli.Quoted(m.peerURL())
 	if len(p.last.Members) >= 3 {
-		r.then("Stop the old "+m.Name+". If its machine is lost, make sure that it stays off.", stop)
+		r.then("Once the other members have a quorum without the old "+m.Name+", stop it. If its machine is lost, make sure that it stays off.", stop)
 		afterwards.then("Announce the new address of "+m.Name+", and start the member.", p.asAdmin("member replace %s --peer-urls %s --wait=false", m.Name, url)+withoutAdvice, start)
 		return
 	}
 	r.then("Announce the new address of "+m.Name+", and stop the member. The cluster is unavailable until the member is back.",
-		p.asAdmin("member update %s --peer-urls %s", m.Name, url)+" --endpoints "+cli.Quoted(old.clientURL()), stop)
+		onSuccess(p.asAdmin("member update %s --peer-urls %s", m.Name, url)+" --endpoints "+cli.Quoted(old.clientURL()), stop))
 	if old.Host != m.Host {
+		dir := cli.Quoted(cli.Quoted(p.dataDir(m))) // for the shells of both machines
 		afterwards.then("Copy the data of "+m.Name+", unless both addresses belong to one machine.",
-			fmt.Sprintf("ssh root@%s tar -cC /var/lib/holdfast . | ssh root@%s tar -xC /var/lib/holdfast", old.Host, m.Host))
+			fmt.Sprintf("ssh root@%s tar -cC %s . | ssh root@%s tar -xC %[2]s", old.Host, dir, m.Host))
 	}
 	afterwards.then("Start "+m.Name+".", start)
 }

@@ -236,7 +236,7 @@ func (d *Diagnosis) tlsFault(ctx context.Context, err error) error {
 }
 
 // RenewIt is the next step for a member whose certificate has expired.
-const RenewIt = "replace the member's --cert-file and --key-file (holdfast cert DIR --renew creates new files); no restart is needed. " +
+const RenewIt = "replace the member's --cert-file and --key-file (holdfast init DIR --renew creates new files, or without init, holdfast cert DIR --renew); no restart is needed. " +
 	"Its peer certificate may have expired too, so run holdfast doctor on its machine before any restart"
 
 var errPeerPort = errors.New("use a client URL instead, usually on port 2379")

@@ -354,7 +354,8 @@ func certificateStep(urls []string) string {
 	}
 	list := cli.Visible(strings.Join(hosts, ","))
 	return fmt.Sprintf("The member's certificates must list %s. If they don't, renew them before the member starts, and copy them to its machine:\n\n"+
-		"  holdfast cert DIR --renew --hosts PREVIOUS_HOSTS,%s", list, list)
+		"  holdfast cert DIR --renew --hosts PREVIOUS_HOSTS,%s\n\n"+
+		"For a cluster from holdfast init, use no such flags or command: list the address in its cluster.yaml, run holdfast init DIR, and install the files.", list, list)
 }
 
 // checkPeerURLs refuses URLs that other machines can't dial. The cluster would take them, and then not reach the member.

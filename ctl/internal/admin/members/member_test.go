@@ -55,7 +55,7 @@ func TestMemberChangesNameTheCertificateStep(t *testing.T) {
 	expectRun(t, "member replace n3 --wait=false"+secure(), 0, step)
 	program.ExpectStderr(t, "member update n3"+secure(), step)
 	t.Setenv("HOLDFAST_ENDPOINTS", servertest.Start(t, 1).Addr(0))
-	expectRun(t, "member add n2 --learner"+secure(), 0, step)
+	expectRun(t, "member add n2 --learner"+secure(), 0, step, "run holdfast init DIR")
 }
 
 func TestStartFlagsOnSharedHost(t *testing.T) {
