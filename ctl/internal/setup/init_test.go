@@ -239,6 +239,32 @@ func TestPastedSteps(t *testing.T) {
 	}
 }
 
+func TestRepeatedCopyKeepsLaterWrites(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip("the steps need a POSIX shell")
+	}
+	w := newWorkstation(t)
+	w.init(initFlags{}, founders[0])
+	w.remove(permitDir)
+	w.edit("10.0.0.1", "10.0.0.7")
+	r, err := new(initFlags).run(w.dir, nil, w.now)
+	w.must(err)
+	i := slices.IndexFunc(r.Next, func(s step) bool { return strings.HasPrefix(s.Purpose, "Copy the data") })
+	paste := func() error { // each machine is a folder
+		cmd := exec.Command("sh", "-c", `ssh() (cd "$1"; shift; eval "$*"); `+strings.ReplaceAll(r.Next[i].Commands[0], defaultDataDir, "."))
+		cmd.Dir = w.dir
+		return cmd.Run()
+	}
+	w.write("root@10.0.0.1/member/log", "before the move")
+	w.must(os.Mkdir(w.path("root@10.0.0.7"), 0o700))
+	w.must(paste())
+	w.says(w.read("root@10.0.0.7/member/log"), "before the move")
+	w.write("root@10.0.0.7/member/log", "after the move")
+	if err := paste(); err == nil || w.read("root@10.0.0.7/member/log") != "after the move" {
+		t.Errorf("the second copy must fail and change nothing, but its error is %v", err)
+	}
+}
+
 func TestRevocationAndRenewal(t *testing.T) {
 	w := founded(t)
 	old := w.cert("admin/client.crt")

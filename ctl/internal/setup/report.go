@@ -207,11 +207,16 @@ func (p *plan) addMove(r, afterwards *report, old, m member) {
 	r.then("Announce the new address of "+m.Name+", and stop the member. The cluster is unavailable until the member is back.",
 		onSuccess(p.asAdmin("member update %s --peer-urls %s", m.Name, url)+" --endpoints "+cli.Quoted(old.clientURL()), stop))
 	if old.Host != m.Host {
-		dir := cli.Quoted(cli.Quoted(p.dataDir(m))) // for the shells of both machines
-		afterwards.then("Copy the data of "+m.Name+", unless both addresses belong to one machine.",
-			fmt.Sprintf("ssh root@%s tar -cC %s . | ssh root@%s tar -xC %[2]s", old.Host, dir, m.Host))
+		afterwards.then("Copy the data of "+m.Name+", unless both addresses belong to one machine. After an interrupted copy, first empty the new directory.", p.copyData(old, m))
 	}
 	afterwards.then("Start "+m.Name+".", start)
+}
+
+// copyData begins with mkdir, which fails if the new machine has data. A repeated copy would otherwise overwrite the
+// writes since the move.
+func (p *plan) copyData(old, m member) string {
+	dir := cli.Quoted(p.dataDir(m))
+	return fmt.Sprintf("ssh root@%s %s | ssh root@%s %s", old.Host, cli.Quoted("tar -cC "+dir+" ."), m.Host, cli.Quoted("mkdir "+dir+"/member && tar -xC "+dir))
 }
 
 // reportSettings reports whether a member that keeps running needs a restart.
