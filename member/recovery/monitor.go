@@ -245,8 +245,9 @@ func (m *Monitor) separatedFrom(self *Self, r Relation) string {
 	ids := m.refusals.from(refusalCode(r))
 	for _, c := range m.foreignPeers {
 		// Omit a peer of this cluster whose history is unknown. That peer only expected another member at this address.
-		// Omit an empty founder of another cluster too, which has no history.
-		if c.relation == r && (c.history != nil || c.hello.Cluster != m.cfg.Cluster && c.hello.Durable.Index > 0) {
+		// Omit an empty founder of another cluster too, which has no history, unless this member waits with data.
+		someData := c.hello.Durable.Index > 0 || self.Raft.Last > 0 && self.Raft.Leader == 0
+		if c.relation == r && (c.history != nil || c.hello.Cluster != m.cfg.Cluster && someData) {
 			ids = append(ids, c.hello.From)
 		}
 	}
