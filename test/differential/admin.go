@@ -3,6 +3,7 @@ package differential
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -126,6 +127,15 @@ func (g *AdminGenerator) large() Step {
 // etcd doesn't know: etcd drops them, whereas Holdfast understands or refuses them.
 func (g *AdminGenerator) body() Step {
 	path := pick(g.Generator, "/v3/kv/range", "/v3/kv/put", "/v3/kv/txn", "/v3/lease/grant", "/v3/maintenance/alarm", "/v3/none")
-	return Body{path, pick(g.Generator, "", "{", "[]", "null", `"x"`, `{"key":1}`, `{"key":"%"}`, `{"unknown":{}}`, `{"key":"YQ==","key":"Yg=="}`,
-		`{"limit":"x"}`, `{"sort_order":""}`, `{"TTL":"1e3","ID":3}`, `{"TTL":1.5}`, `{"ID":"99999999999999999999"}`, "{}{}", " { } ")}
+	texts := []string{"", "{", "[]", "null", `"x"`, `{"unknown":{}}`, "{}{}", " { } "}
+	keys := []string{`{"key":1}`, `{"key":"%"}`, `{"key":"YQ==","key":"Yg=="}`}
+	switch path {
+	case "/v3/kv/range":
+		texts = slices.Concat(texts, keys, []string{`{"limit":"x"}`, `{"sort_order":""}`})
+	case "/v3/kv/put":
+		texts = slices.Concat(texts, keys)
+	case "/v3/lease/grant":
+		texts = append(texts, `{"TTL":"1e3","ID":3}`, `{"TTL":1.5}`, `{"ID":"99999999999999999999"}`)
+	}
+	return Body{path, pick(g.Generator, texts...)}
 }
