@@ -3,6 +3,7 @@
 # "holdfast config show --origin --config-file /etc/holdfast/holdfast.yaml".
 #
 # As installed, this file configures a single-member cluster that serves only local clients.
+# For a secure cluster of several machines, "holdfast init" generates a replacement for this file.
 
 # The member's name, unique in the cluster.
 name: default
@@ -28,7 +29,8 @@ initial-advertise-peer-urls: http://localhost:2380
 # cluster is running, so that members with empty disks never bootstrap a second cluster.
 #initial-cluster-state: existing
 
-# TLS certificates for https URLs. "holdfast cert" generates them; the user holdfast must be able to read them.
+# TLS certificates. Also change the URLs above to https. "holdfast cert" generates the files, and the user holdfast
+# must be able to read them.
 #client-transport-security:
 #  cert-file: /etc/holdfast/server.crt
 #  key-file: /etc/holdfast/server.key

@@ -29,7 +29,7 @@ func TestPackagedSettings(t *testing.T) {
 		env  []string
 	}{
 		"as it comes": {text, nil},
-		"with all":    {all, []string{"ETCD_NAME=n1", "ETCD_INITIAL_ADVERTISE_PEER_URLS=https://10.0.0.1:2380"}},
+		"with all":    {all, []string{"ETCD_NAME=n1", "ETCD_INITIAL_ADVERTISE_PEER_URLS=https://10.0.0.1:2380", "ETCD_LISTEN_CLIENT_URLS=https://10.0.0.1:2379"}},
 	} {
 		file := filepath.Join(t.TempDir(), "holdfast.yaml")
 		if err := os.WriteFile(file, c.text, 0o600); err != nil {
