@@ -33,6 +33,7 @@ var wrongDescriptions = map[string]string{
 	threeMembers + "n4: 10.0.0.4\n":                        `line 5: unknown key "n4"`,
 	threeMembers + "\tn4: 10.0.0.4\n":                      "line 5",
 	threeMembers + "certificate-lifetime: 1y\n":            "line 5: the lifetime",
+	threeMembers + "certificate-lifetime: 12m\n":           "line 5: the lifetime", // minutes, not months
 	threeMembers + "names:\n  - a\n  - b c\n":              `line 7: "b c" is neither`,
 	threeMembers + "settings:\n  log-levle: warn\n":        `line 6: unknown key "log-levle" (did you mean log-level?)`,
 	threeMembers + "settings:\n  log-level: loud\n":        "line 6: ",
