@@ -49,8 +49,10 @@ func TestStatusConnectsWithTheMembersSettings(t *testing.T) {
 	url, dir, unused := startCluster(t, 1).Members[0].ClientURL, t.TempDir(), proc.UnusedAddress(t)
 	must(0, os.WriteFile(filepath.Join(dir, "member.yaml"), []byte("advertise-client-urls: "+url+"\n"), 0o600))(t)
 	must(0, os.WriteFile(filepath.Join(dir, "other.yaml"), []byte("endpoints: "+unused+"\n"), 0o600))(t)
-	for _, leftover := range []string{"ETCDCTL_ENDPOINTS=" + unused, "HOLDFAST_CONTEXT=other.yaml"} {
-		j := startJob(t, dir, `exec "$H" status --config-file member.yaml --timeout 1m`, false, leftover)
+	must(0, os.WriteFile(filepath.Join(dir, "moved.yaml"), []byte("advertise-client-urls: http://"+unused+"\n"), 0o600))(t)
+	// The file overrides a leftover context. As with doctor, the variable for endpoints overrides the file.
+	for file, variable := range map[string]string{"member.yaml": "HOLDFAST_CONTEXT=other.yaml", "moved.yaml": "ETCDCTL_ENDPOINTS=" + url} {
+		j := startJob(t, dir, `exec "$H" status --timeout 1m --config-file `+file, false, variable)
 		j.exits(t, 0)
 		j.prints(t, "leader")
 	}

@@ -38,4 +38,10 @@ var differences = []difference{{
 	`holdfast (status|doctor)`, `(n\d)? is away|(→ )?start the member; `,
 	`(n\d)? is unreachable|^out → start the member \(systemctl start holdfast\)$|start the member \(systemctl start holdfast\)\\n`,
 	"The release's text had a private word for the condition, and no command to start the member. The fields state and reason are unchanged.",
+}, {
+	`holdfast status`, `are split:`, `are in a split brain:`,
+	"The release's text lacked the usual name of the condition. The fields state and reason are unchanged.",
+}, {
+	`holdfast config show`, `^$`, `^out bootstrap-expect: .*`,
+	"The setting is new, and has its own line.",
 }}

@@ -35,11 +35,8 @@ func (f *MemberFlags) Settings(cmd *cobra.Command, args []string) (*options.Set,
 		return nil, cli.ExitWith(cli.ExitConfig, err)
 	}
 	inFlags := cmd.Flags().Changed("endpoints") || cmd.Flags().Changed("discovery-srv")
-	urls := set.Config.AdvertiseClientURLs
-	inFile := f.configFile != "" && urls != "" && urls != server.DefaultClientURLs
-	inVariable := conn.FromEnv("ENDPOINTS") != "" && !inFile // a leftover variable must not override the member's own URLs
-	if f.Context == "" && !inFlags && !inVariable {
-		f.Endpoints, f.FromDNS.Domain = urls, ""
+	if f.Context == "" && !inFlags && conn.FromEnv("ENDPOINTS") == "" {
+		f.Endpoints, f.FromDNS.Domain = set.Config.AdvertiseClientURLs, ""
 		borrowTLS(&f.TLS, set.Config.ClientTLS, set.Config.PeerTLS)
 	}
 	return set, nil
