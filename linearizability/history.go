@@ -34,7 +34,7 @@ func (k Kind) MarshalText() ([]byte, error) { return marshalName(kindNames[:], u
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (k *Kind) UnmarshalText(b []byte) error { return unmarshalName(kindNames[:], b, (*uint8)(k)) }
 
-// Outcome tells whether the client saw its operation succeed or fail, or doesn't know.
+// Outcome is the result of an operation as its client saw it: success, failure or unknown.
 type Outcome uint8
 
 const (

@@ -243,7 +243,7 @@ func aloneAndGrown() (alone, grown testLog) {
 	return alone, slices.Clone(alone).add(configEntry(1, boundConfig(7, config.Lineage)), 10)
 }
 
-// loadingHost stands in for a slow replica.Open: the time passes in the survey that follows that call.
+// loadingHost simulates a slow replica.Open: the time passes in the survey that follows that call.
 type loadingHost struct {
 	*dialedHost
 	loading time.Duration

@@ -72,7 +72,7 @@ type DataCheck struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// DataVerdict tells whether the member's next start succeeds alone, or needs the cluster or an operator.
+// DataVerdict says whether the member's next start succeeds alone, or needs the cluster or an operator.
 type DataVerdict string
 
 // From best to worst.

@@ -62,7 +62,7 @@ func (m *Member) reviewKeys() {
 	}
 }
 
-// protected reports whether the peer port must check keys. A certificate can't stand in for a login, because the peer
+// protected reports whether the peer port must check keys. A certificate can't replace a login, because the peer
 // port's CA may also sign for applications with limited roles.
 func (m *Member) protected() bool { return m.auth.certificates || m.Auth().Enabled() }
 
