@@ -179,8 +179,11 @@ func (d *description) readName(text string) error {
 }
 
 func (d *description) readLifetime(text string) (err error) {
-	if d.lifetime, err = cli.ParseDuration(text); err != nil || d.lifetime < 24*time.Hour || d.lifetime > caLifetime {
-		return fmt.Errorf("the lifetime %q is invalid: write a duration from 1d to 3650d, such as 90d", text)
+	if strings.HasSuffix(text, "m") { // people mean months, and the cluster would stop within the hour
+		return fmt.Errorf("the lifetime %q is in minutes: write days, such as 90d", text)
+	}
+	if d.lifetime, err = cli.ParseDuration(text); err != nil || d.lifetime < time.Second || d.lifetime > caLifetime {
+		return fmt.Errorf("the lifetime %q is invalid: write a duration from 1s to 3650d, such as 90d", text)
 	}
 	return nil
 }
