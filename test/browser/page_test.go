@@ -356,3 +356,34 @@ func TestError(t *testing.T) {
 		t.Errorf("the page shows %q", p.text("body"))
 	}
 }
+
+// The page writes its place into the address after a delay. That write must not replace an address that the user has just
+// entered, and whose hashchange event is still queued.
+func TestDelayedWriteKeepsNewAddress(t *testing.T) {
+	p := open(t, explore(t, binary(t), "election"))
+	p.do(chromedp.Evaluate(`{
+		const original = setTimeout;
+		window.setTimeout = (callback, delay) => {
+			if (delay !== 150) return original(callback, delay);
+			window.setTimeout = original;
+			return original(() => { location.hash = "#story=none"; callback(); });
+		};
+	}`, nil))
+	p.await(`(document.getElementById("forth").click(), ` + query("#message.failed") + `?.textContent.includes("none"))`)
+}
+
+// The page also writes the address when a run has loaded.
+func TestLoadedRunKeepsNewAddress(t *testing.T) {
+	p := open(t, explore(t, binary(t), "election"))
+	p.do(chromedp.Evaluate(`{
+		const original = Response.prototype.json;
+		Response.prototype.json = async function () {
+			Response.prototype.json = original;
+			const run = await this.json();
+			location.hash = "#story=lease";
+			return run;
+		};
+		location.hash = "#story=one-put";
+	}`, nil))
+	p.await(showing("lease"))
+}

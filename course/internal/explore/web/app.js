@@ -76,13 +76,25 @@ const hunting = source.hunt && new Hunting(source.hunt, (run) => {
 /** The place with the cursor's time. @returns {Place} */
 function here() { return {...place, t: Math.floor(player.time), event: undefined}; }
 
+let address = location.hash; // the address that the page last opened or wrote
 let remembering = 0;
+
+/**
+ * Writes the place into the address, unless the user has changed the address. The browser reports that change only in a
+ * later hashchange event, which must still find the user's address.
+ * @param {boolean} [push] add an entry to the browser's history
+ */
+function writeAddress(push = false) {
+  if (location.hash !== address) return;
+  history[push ? "pushState" : "replaceState"](null, "", addressOf(here()));
+  address = location.hash;
+}
 
 /** Writes the place into the address. Browsers limit the rate of such writes, so a burst becomes one. */
 function remember() {
   remembering ||= setTimeout(() => {
     remembering = 0;
-    if (film && !loading) history.replaceState(null, "", addressOf(here()));
+    if (film && !loading) writeAddress();
   }, 150);
 }
 
@@ -99,7 +111,7 @@ function amend(change) {
  * @param {{push?: boolean, play?: boolean}} [how] push: the browser's Back button returns to the current place
  */
 async function show(wanted, {push = true, play = false} = {}) {
-  if (film && push) history.replaceState(null, "", addressOf(here()));
+  if (film && push) writeAddress();
   loading = wanted;
   resumes = play;
   player.rest();
@@ -146,7 +158,7 @@ function load(wanted, run, push) {
   const atEvent = place.event ? f.moments[upTo(f.moments, place.event, (t) => f.event(t)) - 1] : undefined;
   const atFailure = run.protocol && !place.sandbox ? run.failure?.at : undefined;
   project(f, place.t ?? atEvent ?? atFailure ?? f.beats[0]?.at ?? f.begins);
-  history[push ? "pushState" : "replaceState"](null, "", addressOf(here()));
+  writeAddress(push);
 }
 
 /** @param {Film} f @param {number} time */
@@ -336,6 +348,7 @@ function showHome() {
 
 /** Opens the page's address. A new sandbox starts running at once. */
 function open() {
+  address = location.hash;
   const wanted = readAddress();
   if (!wanted) return showHome();
   return show(wanted, {push: false, play: Boolean(wanted.sandbox) && wanted.t === undefined && !still.matches});
