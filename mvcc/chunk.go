@@ -36,13 +36,13 @@ const (
 //	| key length   | key | main | sub | version | main−create, | dead
 //	| uvarint      |     | uv.  | uv. | uvarint | lease zigzag | uvarint
 //	+--------------+-----+------+-----+---------+--------------+---------
-//	---------------------------+
-//	 value length uv. | value  |
-//	---------------------------+
+//	-----------------------------------------+
+//	 value length uv. | attribution | value  |
+//	-----------------------------------------+
 //
 // A tombstone has version 0, and omits main−create, the lease and the value. The dead field is the logical
 // size that a compaction at or above the record's revision reclaims: the size of the version that the record
-// replaced, plus the record's own size if it is a tombstone.
+// replaced, plus the record's own size if it is a tombstone. attribution.go has the encoding of the time and the author.
 type chunk struct {
 	data []byte
 	// shared, if not nil, is the value of the chunk's only record, in the caller's memory (share.go). Offsets and sizes
@@ -73,6 +73,8 @@ type record struct {
 	version    int64 // 0: tombstone
 	lease      int64
 	dead       int64
+	// attribution is the encoded time and author. In a record that is yet to be stored, an empty slice means unknown.
+	attribution []byte
 }
 
 func (r *record) tombstone() bool { return r.version == 0 }
@@ -94,8 +96,12 @@ func quotaOf(keyBytes, valueBytes int) int64 {
 	return int64(keyBytes) + int64(valueBytes) + versionOverhead
 }
 
-// headMax bounds the size of a record without its key and value: eight varints.
+// headMax bounds the size of a record without its key, its value and a known attribution: eight varints, and the tag of an
+// unknown attribution. The varints of the two lengths are never longer than 5 bytes.
 const headMax = 8 * binary.MaxVarintLen64
+
+// sizeMax bounds the size of the stored record.
+func (r *record) sizeMax() int { return headMax + len(r.key) + len(r.attribution) + len(r.value) }
 
 // appendTail encodes the fields that a stored record has between its key and its value, and appends them to b.
 func (r *record) appendTail(b []byte) []byte {
@@ -110,7 +116,10 @@ func (r *record) appendTail(b []byte) []byte {
 	if !r.tombstone() {
 		b = binary.AppendUvarint(b, uint64(len(r.value)))
 	}
-	return b
+	if len(r.attribution) == 0 {
+		return append(b, tagUnknown)
+	}
+	return append(b, r.attribution...)
 }
 
 // add appends r to the chunk and returns its location, or false if it doesn't fit.
@@ -171,7 +180,7 @@ func (c *chunk) readAt(keyAt, keyBytes int, r *record) int {
 	if r.version == 0 {
 		r.create, r.lease, r.value = 0, 0, nil
 		r.dead = int64(uv())
-		return p
+		return c.readAttribution(p, r)
 	}
 	r.create = r.rev.Main - int64(uv())
 	lease, n := binary.Varint(c.data[p:])
@@ -179,12 +188,20 @@ func (c *chunk) readAt(keyAt, keyBytes int, r *record) int {
 	r.lease = lease
 	r.dead = int64(uv())
 	valueBytes := int(uv())
+	p = c.readAttribution(p, r)
 	end := p + valueBytes
 	if end <= len(c.data) {
 		r.value = c.data[p:end:end]
 	} else {
 		r.value = c.shared[:valueBytes:valueBytes]
 	}
+	return end
+}
+
+// readAttribution sets r's attribution to the bytes at offset p, and returns the offset after those bytes.
+func (c *chunk) readAttribution(p int, r *record) int {
+	end := p + attributionBytes(c.data[p:])
+	r.attribution = c.data[p:end]
 	return end
 }
 

@@ -138,6 +138,13 @@
 // still falls behind if the stream's queue is full of responses, or if the 1 MiB is already borrowed. A compaction then
 // cancels the quiet watcher only if it passes the undelivered event before that watcher has had its turn.
 //
+// # Times and authors
+//
+// Each record holds the time and the author of its revision ([Attribution]), which the caller supplies. Both last as long as
+// the version does, so a key's current version keeps them through every compaction. Revisions alone order the history, and a
+// wrong time is stored as given, so that it can't affect a later time. [View.Changes] lists the changes of a range, and
+// [View.RevisionAt] converts a time to a revision, or reports that the times allow several.
+//
 // # Hashes
 //
 // [View.HashKV] computes the same value as etcd, so the two can be compared at any
@@ -148,7 +155,7 @@
 // # Differences from etcd
 //
 //   - etcd stores records in an on-disk B+ tree and keeps only an index in memory.
-//     Here all data must fit in memory, with about 60 bytes of overhead per version.
+//     Here all data must fit in memory, with about 65 bytes of overhead per version.
 //   - etcd's compaction walks its whole index and blocks readers for parts of the
 //     work. Here compaction is incremental, and finds the versions to discard by
 //     walking only the changes.

@@ -21,6 +21,8 @@ type SnapshotMeta struct {
 	// least the bumped revision. etcd marks a bump with an empty record at that revision, which clients can't see but
 	// HashKV includes.
 	Raised int64
+	// TimedSince is [Store.TimedSince].
+	TimedSince TimeMark
 }
 
 // Record is one version of one key in a snapshot. Records are exported in revision order, which is also
@@ -33,6 +35,7 @@ type Record struct {
 	CreateRevision int64
 	Version        int64 // 0 for a tombstone, which has no value or lease
 	Lease          int64
+	Attribution    Attribution
 }
 
 // Exporter produces the records of a snapshot: every version that survives compaction at the view's
@@ -42,8 +45,9 @@ type Record struct {
 // An Exporter doesn't keep its View in memory. It keeps only the chunks (the byte arrays that store the records)
 // that it has yet to read, and two to six bytes per record. See scan.go.
 type Exporter struct {
-	meta SnapshotMeta
-	scan scan
+	meta  SnapshotMeta
+	users userNames
+	scan  scan
 	// packed has one element for each chunk after the chunk being read. The element lists the records to export
 	// from that chunk, in the encoding of exportedChunk.refs.
 	packed [][]byte
@@ -72,7 +76,7 @@ type exportedChunk struct {
 // [Exporter.Next] reaches that chunk.
 func (v *View) Exporter() *Exporter {
 	e := &Exporter{meta: SnapshotMeta{Revision: v.rev, CompactRevision: v.compacted, Raised: v.raised,
-		Chain: v.state.chain, Live: v.state.live}}
+		Chain: v.state.chain, Live: v.state.live, TimedSince: v.timedSince}, users: v.users}
 	c, kept := &refCollector{byChunk: map[*chunk]*exportedChunk{}, copies: v.mergedCopies()}, v.tombstones()
 	var leaves [][]item
 	v.tree.ascendLeaves(span{open: true}, 0, func(items []item) bool { leaves = append(leaves, items); return true })
@@ -224,7 +228,7 @@ func (e *Exporter) Next() (Record, bool) {
 		e.unpack()
 	}
 	return Record{Rank: uint64(uint32(next)), Key: r.key, Value: r.value, Revision: r.rev,
-		CreateRevision: r.create, Version: r.version, Lease: r.lease}, true
+		CreateRevision: r.create, Version: r.version, Lease: r.lease, Attribution: e.users.decode(r.attribution)}, true
 }
 
 // Retained returns the size in bytes of the data that the store has dropped, but that stays in memory because the

@@ -145,7 +145,7 @@ func (h *history) nextSize(r *record) int {
 	if n := len(h.chunks); n > 0 {
 		size = min(max(size, 2*len(h.chunks[n-1].data)), h.chunkBytes)
 	}
-	need := headMax + len(r.key) + len(r.value)
+	need := r.sizeMax()
 	if need > size/16 {
 		size -= size % need // large records often have equal sizes, so allocate a whole multiple
 	}

@@ -27,6 +27,8 @@ type Loader struct {
 	// pages holds the index items, ordered by Record.Rank. An item is zero until its key's first record is added.
 	pages []*loadPage
 
+	attribution []byte // buffer for the encoding of a record's attribution
+
 	importing bool          // created by NewImporter
 	idle      []*LoaderPart // parts that Join has consumed, which Part reuses
 	run       func(task func()) (wait func())
@@ -46,8 +48,11 @@ func NewLoader(meta SnapshotMeta, o Options) (*Loader, error) {
 		return nil, fmt.Errorf("%w: raised to revision %d, but compacted at %d", ErrBadSnapshot, meta.Raised, meta.CompactRevision)
 	case meta.Keys > meta.Records, meta.Keys > loadKeysMax:
 		return nil, fmt.Errorf("%w: %d keys in %d records", ErrBadSnapshot, meta.Keys, meta.Records)
+	case !meta.TimedSince.valid(meta.Revision):
+		return nil, fmt.Errorf("%w: times since %+v at revision %d", ErrBadSnapshot, meta.TimedSince, meta.Revision)
 	}
 	s := NewStore(o)
+	s.timedSince = meta.TimedSince
 	s.rev, s.compacted, s.raised, s.state.chain = meta.Revision, meta.CompactRevision, meta.Raised, meta.Chain
 	pages := leavesFor(meta.Keys)/uint64(len(loadPage{})) + 1
 	return &Loader{store: s, meta: meta, pages: make([]*loadPage, pages), run: runHere}, nil
@@ -58,6 +63,9 @@ func runHere(task func()) (wait func()) { task(); return func() {} }
 // SetRun lets the loader run tasks in parallel. run must start task and return a function that waits
 // for it to finish. The loaded store is the same either way.
 func (l *Loader) SetRun(run func(task func()) (wait func())) { l.run = run }
+
+// ExpectUser saves the memory of the user's name in each of the user's records. Call it before the first record.
+func (l *Loader) ExpectUser(name string) { l.store.users.add(name) }
 
 func leavesFor(keys uint64) uint64 { return (keys + nodeMax - 1) / nodeMax }
 
@@ -102,7 +110,10 @@ func (l *Loader) place(slot *item, in *Record, prev *record) {
 	if l.importing {
 		sum := sumRecord(&r)
 		s.state.chain = mix(s.state.chain^sum, sum)
+		l.importAttribution(in)
 	}
+	l.attribution = s.users.encode(l.attribution[:0], &in.Attribution)
+	r.attribution = l.attribution
 	v := s.log.append(&r, s.dead)
 	if slot.at == nil {
 		slot.version = v
@@ -158,6 +169,8 @@ func (l *Loader) check(in *Record, last Revision) error {
 	case in.Version > 0 && (in.CreateRevision < 2 || in.CreateRevision > in.Revision.Main),
 		in.Version == 1 && in.CreateRevision != in.Revision.Main:
 		return errVersion
+	case !in.Attribution.Valid(), in.Attribution.Time != 0 && l.meta.TimedSince == TimeMark{} && !l.importing:
+		return errAttribution
 	}
 	return nil
 }

@@ -14,6 +14,8 @@ type LoaderPart struct {
 	last     Revision
 	err      error
 
+	attribution []byte // buffer for the encoding of a record's attribution
+
 	live          uint64
 	written, dead int64
 }
@@ -48,6 +50,8 @@ func (p *LoaderPart) Add(in Record) {
 	}
 	r := record{key: in.Key, value: in.Value, rev: in.Revision,
 		create: in.CreateRevision, version: in.Version, lease: in.Lease}
+	p.attribution = p.loader.store.users.encode(p.attribution[:0], &in.Attribution)
+	r.attribution = p.attribution
 	if r.tombstone() {
 		r.dead = r.quota()
 	} else {
@@ -73,7 +77,7 @@ func (p *LoaderPart) write(r *record) version {
 	if len(p.chunks) == 0 {
 		size = min(size, p.expected)
 	}
-	c := newChunk(max(size, headMax+len(r.key)+len(r.value)), r.rev)
+	c := newChunk(max(size, r.sizeMax()), r.rev)
 	p.chunks = append(p.chunks, c)
 	v, _ := c.add(r)
 	return v

@@ -15,5 +15,8 @@ func (s *Store) Raise(by int64) error {
 	}
 	s.rev += by
 	s.raised = s.rev
+	if s.timedSince != (TimeMark{}) { // the new revision has no time yet
+		s.timedSince = TimeMark{Revision: s.rev}
+	}
 	return s.Compact(s.rev)
 }

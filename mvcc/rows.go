@@ -19,11 +19,14 @@ type Rows struct {
 	raised     int64 // equals raisedTo until the empty row at that revision is returned, then 0
 	key, value []byte
 	held       record // a record that was read ahead, to be returned after the empty row
+
+	users       userNames
+	attribution []byte // of the last row
 }
 
 // Rows returns an iterator over the view's rows. If the store has been compacted, it first walks the index.
 func (v *View) Rows() *Rows {
-	r := &Rows{log: v.log, raisedTo: v.raised, old: v.selectOld()}
+	r := &Rows{log: v.log, raisedTo: v.raised, old: v.selectOld(), users: v.users}
 	r.old.whole = v.unindexed
 	if v.compacted >= 0 {
 		v.tree.ascend(span{open: true}, func(it *item) bool {
@@ -74,9 +77,10 @@ func (r *Rows) release() {
 // Next returns the next row, which is valid until the next call. ok is false at the end.
 func (r *Rows) Next() (key, value []byte, ok bool) {
 	rec, ok := r.record()
+	r.attribution = rec.attribution
 	if r.raised > 0 && (!ok || rec.rev.Main > r.raised) {
 		r.key = appendRevision(r.key[:0], Revision{Main: r.raised})
-		r.raised, r.held = 0, rec
+		r.raised, r.held, r.attribution = 0, rec, nil
 		return r.key, nil, true
 	}
 	if !ok {
@@ -94,8 +98,9 @@ func (r *Rows) Next() (key, value []byte, ok bool) {
 // end. Skip is much faster than Next.
 func (r *Rows) Skip() (key, value int, ok bool) {
 	rec, ok := r.record()
+	r.attribution = rec.attribution
 	if r.raised > 0 && (!ok || rec.rev.Main > r.raised) {
-		r.raised, r.held = 0, rec
+		r.raised, r.held, r.attribution = 0, rec, nil
 		return revisionBytes, 0, true
 	}
 	if !ok {
@@ -107,6 +112,9 @@ func (r *Rows) Skip() (key, value int, ok bool) {
 	}
 	return key, sizeKeyValue(&rec), true
 }
+
+// Attribution returns the time and the author of the row that Next or Skip has just passed.
+func (r *Rows) Attribution() Attribution { return r.users.decode(r.attribution) }
 
 func (r *Rows) record() (record, bool) {
 	if held := r.held; held.key != nil {

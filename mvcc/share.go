@@ -19,7 +19,7 @@ func (h *history) shares(value []byte) bool {
 
 // newSharedChunk returns a full chunk whose only record is r, and the record's location. The chunk refers to r's value.
 func newSharedChunk(r *record) (*chunk, version) {
-	data := binary.AppendUvarint(make([]byte, 0, headMax+len(r.key)), uint64(len(r.key)))
+	data := binary.AppendUvarint(make([]byte, 0, r.sizeMax()-len(r.value)), uint64(len(r.key)))
 	keyAt := len(data)
 	c := &chunk{data: r.appendTail(append(data, r.key...)), shared: r.value, first: r.rev, last: r.rev}
 	c.used, c.live = c.size(), c.size()

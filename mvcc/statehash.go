@@ -35,6 +35,25 @@ func (h *stateHash) write(r, prev *record) {
 	}
 }
 
+// attribute updates the hash for the last record's attribution, given by sumAttribution. An unknown attribution has no
+// effect, so that a store without times has the same hash in every release.
+func (h *stateHash) attribute(sum uint64) {
+	if sum != 0 {
+		h.chain = mix(h.chain, sum)
+	}
+}
+
+// mark updates the hash for the mark from which the store records times.
+func (h *stateHash) mark(m TimeMark) { h.chain = mix(h.chain, mix(uint64(m.Revision), uint64(m.Time))) }
+
+// sumAttribution hashes a, and returns 0 only if a is unknown.
+func sumAttribution(a *Attribution) uint64 {
+	if a.Time == 0 {
+		return 0
+	}
+	return sumBytes(mix(uint64(a.Time), uint64(a.Lease)), []byte(a.User)) | 1
+}
+
 // compact updates the hash for a compaction at rev.
 func (h *stateHash) compact(rev int64) {
 	h.chain = mix(h.chain^seedCompact, uint64(rev))

@@ -37,6 +37,10 @@ type Store struct {
 	writes  int64 // see Changes
 	state   stateHash
 
+	author     encodedAttribution // of the current command
+	users      userTable
+	timedSince TimeMark
+
 	written   int64  // bytes of all versions ever stored, as counted for the quota
 	bulk      int64  // see BulkWritten
 	dead      int64  // bytes of the versions that were overwritten or deleted, and of tombstones
@@ -300,6 +304,7 @@ func (s *Store) write(it *item, r, prev *record) {
 // addVersion is like write, but returns the key's new item, which the caller must store in the index.
 func (s *Store) addVersion(it *item, r, prev *record) item {
 	r.rev = Revision{Main: s.rev + 1, Sub: s.changes}
+	r.attribution = s.author.bytes
 	if r.version == 1 {
 		r.create = r.rev.Main
 	}
@@ -320,6 +325,7 @@ func (s *Store) addVersion(it *item, r, prev *record) item {
 	}
 	s.dead += r.dead
 	s.state.write(r, prev)
+	s.state.attribute(s.author.sum)
 	s.view = nil
 	return next
 }

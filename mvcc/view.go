@@ -13,6 +13,9 @@ type View struct {
 	bytes     int64
 	hashes    []CompactionHash
 
+	users      userNames
+	timedSince TimeMark
+
 	// merging is the new chunk of a merge in progress, or nil. Its first merged bytes had been written.
 	merging *chunk
 	merged  int
@@ -28,7 +31,8 @@ func (s *Store) View() *View {
 	if s.view == nil {
 		s.viewed = s.rev
 		s.view = &View{tree: s.tree.clone(), log: s.log.extent(), rev: s.rev, compacted: s.compacted, raised: s.raised,
-			unindexed: s.unindexedAt(), state: s.state, bytes: s.Bytes(), hashes: s.hashes}
+			unindexed: s.unindexedAt(), state: s.state, bytes: s.Bytes(), hashes: s.hashes,
+			users: s.users.userNames, timedSince: s.timedSince}
 		if out := s.compactor.merge.out; out != nil {
 			s.view.merging, s.view.merged = out, out.used
 		}

@@ -95,6 +95,8 @@ type Config struct {
 	// cluster was restored from a backup. Raft does not interpret the value. If this member becomes the
 	// restored cluster's first leader, it records at least this value in Lineage.RevisionFloor.
 	RevisionFloor uint64
+	// Format is the highest [Format] that this member reads. With Lineages, a new cluster starts in that format.
+	Format Format
 	// ReportTicks is the longest time that a starting member waits for the other voters to report their last
 	// committed entries ([Node.Report]) before it votes or campaigns. If ReportTicks is 0, the member does
 	// not wait.
@@ -253,6 +255,11 @@ type ConfigChange struct {
 	Remove []NodeID
 	// Context is opaque to raft, and is stored in the new configuration.
 	Context []byte
+
+	// Extensions:
+
+	// Format raises the cluster's format. The change fails with [ErrFormatUnread] unless all members read that format.
+	Format Format
 }
 
 // Errors that the Node's methods return. A method that fails leaves the Node unchanged.

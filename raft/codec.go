@@ -50,10 +50,11 @@ func crcWord(crc uint32, word uint64) uint32 {
 
 // Versions of the encodings of Configuration and SnapshotMeta. Version 2 adds Configuration.Lineage and
 // SnapshotMeta.Stamps. A value in which that field is empty is encoded as version 1, which every release can
-// read.
+// read. Version 3 exists only for a Configuration with a Format.
 const (
 	versionPlain    = 1
 	versionExtended = 2
+	versionFormat   = 3
 )
 
 func appendVersion(dst []byte, extended bool) []byte {
@@ -81,11 +82,15 @@ const (
 //
 // uv is an unsigned varint in its shortest form, and LE is little-endian. The flags are 1 for
 // voter, 2 for old voter, 4 for leaving and 8 for joining. Version 2 continues with the lineage: ID
-// (8 LE), index (uv), origin (1) and revision floor (uv). The encoding is canonical: equal
-// configurations have equal bytes.
+// (8 LE), index (uv), origin (1) and revision floor (uv). Version 3 has the format (1) after the version, and a
+// lineage that may be empty. The encoding is canonical: equal configurations have equal bytes.
 func AppendConfiguration(dst []byte, c Configuration) []byte {
-	extended := c.Lineage != Lineage{}
-	dst = appendVersion(dst, extended)
+	extended := c.Lineage != Lineage{} || c.Format != 0
+	if c.Format != 0 {
+		dst = append(dst, versionFormat, byte(c.Format))
+	} else {
+		dst = appendVersion(dst, extended)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(c.Members)))
 	for _, m := range c.Members {
 		dst = binary.AppendUvarint(dst, uint64(m.ID))
@@ -268,9 +273,22 @@ func (d *decoder) version() (extended bool) {
 	return v == versionExtended
 }
 
-func (d *decoder) lineage() Lineage {
+// format reads the version and the format of a configuration in version 3. For another version, it reads nothing and returns 0.
+func (d *decoder) format() Format {
+	if len(d.b) == 0 || d.b[0] != versionFormat {
+		return 0
+	}
+	d.take(1)
+	format := Format(d.byte())
+	if format == 0 {
+		d.fail("format 0")
+	}
+	return format
+}
+
+func (d *decoder) lineage(mayBeEmpty bool) Lineage {
 	l := Lineage{ID: d.uint64(), Index: Index(d.uvarint()), Origin: Origin(d.byte()), RevisionFloor: d.uvarint()}
-	if l == (Lineage{}) {
+	if l == (Lineage{}) && !mayBeEmpty {
 		d.fail("empty lineage")
 	}
 	return l
@@ -293,13 +311,14 @@ func (d *decoder) entryID() EntryID {
 }
 
 func (d *decoder) configuration() Configuration {
-	extended := d.version()
+	format := d.format()
+	extended := format != 0 || d.version()
 	n := d.uvarint()
 	if n > MembersMax || n > uint64(len(d.b)) {
 		d.fail("invalid member count")
 		return Configuration{}
 	}
-	var c Configuration
+	c := Configuration{Format: format}
 	c.Members = slices.Grow(c.Members, int(n))
 	for range n {
 		c.Members = append(c.Members, d.member())
@@ -308,7 +327,7 @@ func (d *decoder) configuration() Configuration {
 		c.Context = append([]byte(nil), b...)
 	}
 	if extended {
-		c.Lineage = d.lineage()
+		c.Lineage = d.lineage(format != 0)
 	}
 	if d.err != nil {
 		return Configuration{}

@@ -68,6 +68,9 @@ func (n *Node) addLineage(c *Configuration) {
 		return
 	}
 	c.Lineage.ID, c.Lineage.Index = n.identity.ids.Uint64()|1, n.log.last()+1
+	if n.configs.active().At.Index == 0 { // otherwise the cluster is older than lineages
+		n.chooseFirstFormat(c)
+	}
 	if c.Lineage.Origin == Restored {
 		c.Lineage.RevisionFloor = max(c.Lineage.RevisionFloor, n.cfg.RevisionFloor)
 		for _, r := range n.identity.peerReports.list {

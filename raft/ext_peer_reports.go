@@ -20,6 +20,8 @@ type PeerReport struct {
 	// ticks, or 0 if the timeout is unknown.
 	Priority      int32
 	ElectionTicks int
+	// Format is the peer's Config.Format, or 0 if that format is unknown.
+	Format Format
 }
 
 // peerReports holds the latest PeerReport of each peer, and strengthens the election restriction.

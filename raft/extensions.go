@@ -292,6 +292,11 @@ func (n *Node) extVetoesPromotion(learner Member, p *progress) bool {
 	return n.configs.mayListFormerDisk(learner, p.match)
 }
 
+// extProposingConfig completes the configuration next, which results from ch, or refuses the change.
+func (n *Node) extProposingConfig(ch *ConfigChange, next *Configuration) error {
+	return n.raiseFormat(next, ch.Format)
+}
+
 func (n *Node) extAppendingConfig(c *Configuration) { n.addLineage(c) }
 
 func (n *Node) extConfigChanged() {

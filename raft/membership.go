@@ -31,6 +31,9 @@ func (n *Node) ProposeConfig(ch ConfigChange) (EntryID, error) {
 	if err := n.checkPromotions(now, &next); err != nil {
 		return EntryID{}, err
 	}
+	if err := n.extProposingConfig(&ch, &next); err != nil {
+		return EntryID{}, err
+	}
 	if !now.sameVoters(&next) && !n.omitted.jointConsensus {
 		next = now.joint(next)
 	}

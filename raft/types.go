@@ -109,6 +109,8 @@ type Configuration struct {
 
 	// Lineage identifies the cluster's history. It is zero if the cluster has no lineage yet.
 	Lineage Lineage
+	// Format is the version of the driver's data that the cluster uses.
+	Format Format
 }
 
 // ConfigAt is a configuration together with the ID of the log entry that contains it. The initial

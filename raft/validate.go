@@ -131,9 +131,10 @@ func (c *Configuration) Check() error {
 // as its context is possible at any size.
 const contextBytesReserved = 64
 
-// reservedBytes returns the size of c for Config.ConfigurationBytesMax. The size includes the longest lineage, which a
-// leader may add without a proposal.
+// reservedBytes returns the size of c for Config.ConfigurationBytesMax. The size includes the longest lineage and a
+// format, which a leader may add without a proposal.
 func (c Configuration) reservedBytes() int {
 	c.Lineage = Lineage{Index: math.MaxUint64, RevisionFloor: math.MaxUint64}
+	c.Format = math.MaxUint8
 	return len(AppendConfiguration(nil, c)) + max(contextBytesReserved-len(c.Context), 0)
 }

@@ -75,6 +75,7 @@ func (ck *nodeChecker) checkModel(v *state.View) {
 		}
 	}
 	ck.checkHashKV(v)
+	ck.checkAttributions(v)
 	w.count.add("model comparisons")
 }
 

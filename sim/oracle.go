@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
@@ -25,6 +26,8 @@ type oracle struct {
 	// newestCommit is the last entry that any leader has committed. It is not in log until a member applies it.
 	newestCommit raft.EntryID
 	slow         int64 // when an entry last took longer than slowCommitLatency to commit, µs
+
+	attributions map[int64]mvcc.Attribution // by revision
 }
 
 // committedEntry describes one entry of the committed log.
@@ -67,7 +70,7 @@ func newOracle(w *World) *oracle {
 	return &oracle{
 		w: w, draw: newDraw(w.plan.Seed, "oracle"), entries: map[raft.EntryID]entryOrigin{}, model: model.New(),
 		origins: map[uint64]*requestOrigin{}, outcomes: map[state.RequestID]*outcome{},
-		endings: map[uint64][]ending{},
+		endings: map[uint64][]ending{}, attributions: map[int64]mvcc.Attribution{},
 	}
 }
 
@@ -175,6 +178,9 @@ func (o *oracle) command(e *raft.Entry, c *state.Encoded, body state.Body) {
 func (o *oracle) run(e *raft.Entry, c *state.Encoded, body state.Body) state.Result {
 	before := len(o.model.Changes)
 	r := o.model.Apply(c, body, uint64(e.Term))
+	if len(o.model.Changes) > before {
+		o.noteAttribution(e, c, body)
+	}
 	if c.ID.Seq != 0 {
 		o.w.checkSecrets(c.Caller, &r)
 	}

@@ -40,7 +40,7 @@ func (n *Node) configurePolicy(c *replica.Config) {
 	choice := n.w.plan.policy()
 	c.Sync, c.BatchPolicy = choice.Sync, choice.Batch
 	c.Clock = func() int64 { return n.clockTime(n.w.now) * n.w.plan.Raft.TickMicros / n.tickMicros }
-	c.LogClock = c.Clock
+	c.LogClock, c.WallClock = c.Clock, n.wallClock
 }
 
 // checkPolicy reports a batching policy's invalid decision (property P1). The member has ignored the decision, so no

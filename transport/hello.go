@@ -26,7 +26,7 @@ import (
 //	80       82        82+length
 //
 // The constants below list the flags, starting at the lowest bit. After config come the fields whose flags are set:
-// History, with a u16 length, Dialed (u64), Priority (i32) and ElectionMicros (u64), and Challenge. Unknown flags and
+// History, with a u16 length, Dialed (u64), Priority (i32) and ElectionMicros (u64), Challenge, and Format (u8). Unknown flags and
 // trailing bytes are reserved for later versions, and are ignored.
 const helloBytesMin = 82
 
@@ -51,13 +51,14 @@ const (
 	helloPriority
 	helloChallenge
 	helloReadsConfirmations
+	helloFormat
 )
 
 // AppendHello appends the encoding of h. It panics if h.URLs exceeds HelloURLsBytesMax, which the
 // caller must have checked at startup.
 func AppendHello(dst []byte, h Hello) []byte {
 	le := binary.LittleEndian
-	dst = append(slices.Grow(dst, helloBytesMin+len(h.URLs)+helloProcessBytes+2+len(h.History)+8+4+8+len(h.Challenge)), helloMagic...)
+	dst = append(slices.Grow(dst, helloBytesMin+len(h.URLs)+helloProcessBytes+2+len(h.History)+8+4+8+len(h.Challenge)+1), helloMagic...)
 	dst = le.AppendUint32(dst, h.Version)
 	dst = le.AppendUint32(dst, h.flags())
 	dst = le.AppendUint64(dst, h.Cluster)
@@ -86,6 +87,9 @@ func AppendHello(dst []byte, h Hello) []byte {
 	}
 	if h.Challenge != (Challenge{}) {
 		dst = append(dst, h.Challenge[:]...)
+	}
+	if h.Format != 0 {
+		dst = append(dst, byte(h.Format))
 	}
 	return dst
 }
@@ -121,6 +125,9 @@ func (h *Hello) flags() uint32 {
 	}
 	if h.ReadsConfirmations {
 		flags |= helloReadsConfirmations
+	}
+	if h.Format != 0 {
+		flags |= helloFormat
 	}
 	return flags
 }
@@ -163,6 +170,9 @@ func DecodeHello(b []byte) (Hello, error) {
 	}
 	if flags&helloChallenge != 0 {
 		copy(h.Challenge[:], c.bytes(len(h.Challenge), "challenge"))
+	}
+	if flags&helloFormat != 0 {
+		h.Format = raft.Format(c.u8("format"))
 	}
 	if c.err != nil {
 		return Hello{}, fmt.Errorf("hello: %w", c.err)

@@ -144,6 +144,8 @@ type Hello struct {
 	ReadsConfirmations bool
 	// Challenge, if not zero, asks the acceptor for a KindProof frame. Only a dialer sets it.
 	Challenge Challenge
+	// Format is the highest cluster format that the sender reads. Release 0.11 sends none.
+	Format raft.Format
 }
 
 // Challenge is a random value that makes a signature valid for only one connection.

@@ -152,6 +152,7 @@ func (l *Log) nextSuper() superblock {
 	s.durable.Hard = mergeHard(l.durable.Hard, l.promised)
 	s.snapshot = l.state.snapshot
 	s.active = l.activeConfig()
+	s.formatted = s.format() == superVersionFormat
 	if l.undoBoot {
 		s.boot = l.boot - 1
 	}

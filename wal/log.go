@@ -139,6 +139,9 @@ func (l *Log) Append(p *raft.Persist) error {
 		}
 	}
 	repeat := l.newTermOrVote(p)
+	if err := l.announceFormat(b); err != nil {
+		return err
+	}
 	if err := l.write(b); err != nil || !repeat {
 		return err
 	}

@@ -16,7 +16,9 @@ const (
 	// of the cluster's history ([raft.Lineage]). An older release would mistake such a configuration for
 	// corruption; the new format number makes that release refuse the directory instead.
 	superVersionLineage = 2
-	superBlocks         = 4
+	// superVersionFormat does the same for configurations with a [raft.Format].
+	superVersionFormat = 3
+	superBlocks        = 4
 	// superFixedBytes is the size of the fixed fields, which precede the peers and configurations.
 	superFixedBytes = 208
 	peerBytes       = 48
@@ -75,6 +77,9 @@ type superblock struct {
 	snapshot raft.SnapshotMeta
 	active   raft.ConfigAt
 	peers    []HighWaterMark
+	// formatted is set once the log may hold a configuration with a [raft.Format]. It stays set if that entry is truncated,
+	// because recovery still decodes the entry.
+	formatted bool
 
 	// maybeOutdated is set if both blocks that would hold the next version returned I/O errors or were cut off,
 	// so a newer superblock may exist. The field is not stored on disk.
@@ -130,6 +135,9 @@ func (s *superblock) encodeInto(b []byte, block uint32) error {
 }
 
 func (s *superblock) format() uint32 {
+	if s.formatted || s.active.Config.Format != 0 {
+		return superVersionFormat
+	}
 	if none := (raft.Lineage{}); s.active.Config.Lineage == none && s.snapshot.Config.Config.Lineage == none {
 		return superVersion
 	}
@@ -192,15 +200,16 @@ func decodeSuper(b []byte, block uint32) (*superblock, error) {
 	if len(b) < blockBytes || le.Uint64(b) != superMagic || le.Uint32(b[12:]) != superCRC(b) || le.Uint32(b[16:]) != block {
 		return nil, errBadSuper
 	}
-	if v := le.Uint32(b[8:]); v != superVersion && v != superVersionLineage {
-		return nil, fmt.Errorf("superblock format %d: %w", v, ErrVersion)
+	format := le.Uint32(b[8:])
+	if format < superVersion || format > superVersionFormat {
+		return nil, fmt.Errorf("superblock format %d: %w", format, ErrVersion)
 	}
 	word := func(at int) uint64 { return le.Uint64(b[at:]) }
 	id := func(at int) raft.EntryID {
 		return raft.EntryID{Index: raft.Index(word(at)), Term: raft.Term(word(at + 8))}
 	}
 	s := &superblock{
-		version: word(24), boot: word(56), start: word(64),
+		version: word(24), boot: word(56), start: word(64), formatted: format == superVersionFormat,
 		id: Identity{Cluster: word(32), Member: word(40), Incarnation: raft.Incarnation(word(48))},
 		durable: DurablePosition{
 			At: Pos{word(72), le.Uint32(b[80:])}, Link: Pos{word(88), le.Uint32(b[84:])}, Last: id(96),

@@ -25,7 +25,7 @@ type Position struct {
 	Index, Term      uint64
 	Stamp            uint64 // of the leader that wrote the entry (raft.Stamp); 0 if unknown
 	CRC              uint32 // of the entry; 0 if unknown
-	// HashFormat is the state.Format of Hash. If HashFormat is 0, Hash is unknown and Revision is a lower bound.
+	// HashFormat is the state.State.Format of the hashed state. If HashFormat is 0, Hash is unknown and Revision is a lower bound.
 	HashFormat uint32
 	Hash       uint64 // of the state after the entry
 	Revision   int64

@@ -31,6 +31,9 @@ func (c *contact) urls() []string {
 	return urls[:min(len(urls), contactURLsMax)]
 }
 
+// format returns the highest cluster format that the peer reads.
+func (c *contact) format() raft.Format { return max(c.hello.Format, replica.FormatFirst) }
+
 func from(id raft.NodeID) func(contact) bool {
 	return func(c contact) bool { return c.hello.From == id }
 }
@@ -54,7 +57,7 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 		Cluster: m.cfg.Cluster, From: st.ID, Incarnation: st.Incarnation, Boot: m.boot, Nonce: m.nonce,
 		Term: st.Term, Durable: raft.EntryID{Index: st.Persisted}, Config: st.Config.At.Index, History: HistoryOf(st).Encode(),
 		Priority: m.cfg.LeaderPriority, ElectionMicros: uint64(m.cfg.ElectionTicks) * uint64(m.cfg.TickMicros),
-		ReadsConfirmations: true,
+		ReadsConfirmations: true, Format: m.cfg.Format,
 	}
 }
 
@@ -79,6 +82,7 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 	if refusal == nil {
 		m.accepted = remember(m.accepted, c)
 		report.Priority = peer.Priority
+		report.Format = c.format()
 		report.ElectionTicks = int(min(peer.ElectionMicros/uint64(m.cfg.TickMicros), math.MaxInt32))
 	}
 	return refusal, replica.PeerReportEvent{Report: report}
@@ -147,6 +151,9 @@ func refuse(st *raft.Status, c *contact) *transport.Refusal {
 	case c.relation == Foreign:
 		return &transport.Refusal{Code: transport.RefusedLineage, Reason: fmt.Sprintf(
 			"members %v and %v hold data of different lineages (%x and %x)", st.ID, peer.From, st.Config.Config.Lineage.ID, c.history.Lineage)}
+	case c.format() < requiredFormat(st):
+		return &transport.Refusal{Code: transport.RefusedVersion, Reason: fmt.Sprintf(
+			"the cluster has format %d, but the release on member %v reads only format %d; upgrade that member", requiredFormat(st), peer.From, c.format())}
 	case st.Config.At.Index > st.Commit || peer.Config > st.Config.At.Index:
 		// Skip the check of the peer's disk ID. This member's configuration is uncommitted, or is older than the
 		// peer's and may not show that the peer has rejoined with a new disk.
@@ -157,6 +164,16 @@ func refuse(st *raft.Status, c *contact) *transport.Refusal {
 			"member %v is registered with a different disk; this disk may lack the member's votes and acknowledged entries", peer.From)}
 	}
 	return nil
+}
+
+// requiredFormat returns the format that this member's peers must read. An uncommitted format binds only a leader, whose
+// entries already use that format. If a majority has returned to an older release, that leader loses its quorum. It must
+// then accept those members, so that their leader can replace the entries.
+func requiredFormat(st *raft.Status) raft.Format {
+	if st.Role == raft.Leader {
+		return st.Config.Config.Format
+	}
+	return st.Committed.Config.Format
 }
 
 func refusalCode(r Relation) transport.RefusalCode {

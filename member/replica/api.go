@@ -44,6 +44,8 @@ type Config struct {
 	// was restored from a backup, or if [StandAlone] removes a voter. The value must exceed every revision that the lost
 	// data has used.
 	RevisionFloor int64
+	// Format is the highest cluster format that the member reads: [FormatMax], or less to act as an earlier release.
+	Format raft.Format
 	// Rand is the only source of randomness, for the incarnation, WAL salts and election timeouts.
 	Rand *rand.Rand
 
@@ -87,6 +89,9 @@ type Config struct {
 	// LogClock is the log actor's clock, and may be Clock if that function is safe for concurrent use. If LogClock is
 	// nil, the WAL's idle marks may delay a steady stream of writes on a slow disk.
 	LogClock func() int64
+	// WallClock returns the time in milliseconds since the Unix epoch, which a leader records with its entries. Only the core
+	// calls it. The clock may be wrong or go back. If WallClock is nil, the entries' revisions have no time and no author.
+	WallClock func() int64
 
 	// BatchCommandsMax and BatchBytesMax bound the size of one log entry.
 	BatchCommandsMax int

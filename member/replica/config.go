@@ -14,6 +14,7 @@ import (
 // ms, and the election timeout is 1 to 2 s, as in etcd.
 func DefaultConfig() Config {
 	return Config{
+		Format:              FormatMax,
 		TickMicros:          10_000,
 		LateTicks:           1,
 		ElectionTicks:       100,

@@ -59,6 +59,7 @@ type Core struct {
 	term     raft.Term
 	configAt raft.EntryID
 	joining  []raft.NodeID // learners to promote to voters once they have caught up
+	format   raft.Format   // of the active configuration
 
 	// The member's standing in the cluster.
 	space         clusterSpace
@@ -262,6 +263,7 @@ func (c *Core) noticeChange(out *Output) bool {
 		config := c.node.Status().Config.Config
 		out.Peers = &config
 		c.joining = joiningOf(&config)
+		c.format = FormatOf(&config)
 		others, _ := c.voters()
 		c.snapshots.SetReplicated(len(others) > 0)
 		c.admission.Reconfigured(&config, len(others))

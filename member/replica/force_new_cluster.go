@@ -43,6 +43,7 @@ func (r *Replica) standAlone() (left []raft.Member, err error) {
 		}
 	}
 	alone := raft.Configuration{Members: []raft.Member{{ID: self.ID, Incarnation: self.Incarnation, Address: self.Address, Voter: true}}}
+	alone.Format = active.Format
 	if !r.Core.cfg.Lineages && active.Lineage.ID == 0 {
 		return left, r.Log.wal.Append(r.newTermWrite(alone))
 	}

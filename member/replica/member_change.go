@@ -27,6 +27,8 @@ const (
 	PromoteMember
 	// ReadmitMember lets a member that has lost its durable state rejoin under its ID (readmit.go).
 	ReadmitMember
+	// RaiseFormat raises the cluster's format, provided that every member reads the new format (format.go). It has no ID.
+	RaiseFormat
 )
 
 // MemberChange is the body of a [ChangeMember] request. The leader validates it against the active
@@ -42,6 +44,8 @@ type MemberChange struct {
 	LearnersMax uint64
 	// Incarnation is the ID of the member's new disk, for ReadmitMember.
 	Incarnation raft.Incarnation
+	// Format is the new format, for RaiseFormat. A cluster with a higher format keeps that format.
+	Format raft.Format
 }
 
 // Errors of a [MemberChange]. The change has not taken effect.
@@ -69,6 +73,7 @@ const memberChangeLearner byte = 1
 //
 //	op u8 | flags u8 (1: learner) | id fixed64 | learners max uvarint | count uvarint | URL: length uvarint, bytes; …
 //	for ReadmitMember only: incarnation fixed64
+//	for RaiseFormat only: format u8
 func AppendMemberChange(dst []byte, m MemberChange) []byte {
 	var flags byte
 	if m.Learner {
@@ -81,6 +86,9 @@ func AppendMemberChange(dst []byte, m MemberChange) []byte {
 	}
 	if m.Op == ReadmitMember {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Incarnation))
+	}
+	if m.Op == RaiseFormat {
+		dst = append(dst, byte(m.Format))
 	}
 	return dst
 }
@@ -99,6 +107,9 @@ func DecodeMemberChange(b []byte) (m MemberChange, err error) {
 	if m.Op == ReadmitMember {
 		m.Incarnation = raft.Incarnation(r.fixed64())
 	}
+	if m.Op == RaiseFormat {
+		m.Format = raft.Format(r.byte())
+	}
 	if r.end() != nil || flags&^memberChangeLearner != 0 || !m.wellFormed() {
 		return MemberChange{}, ErrBadMemberChange
 	}
@@ -112,6 +123,9 @@ func (m *MemberChange) wellFormed() bool {
 			return false
 		}
 	}
+	if m.Op == RaiseFormat {
+		return m.Format != 0 && m.ID == 0 && len(m.URLs) == 0 && !m.Learner
+	}
 	wantsURLs := m.Op == AddMember || m.Op == UpdateMember
 	return m.ID != 0 && m.Op >= AddMember && m.Op <= ReadmitMember && (m.Op == ReadmitMember) == (m.Incarnation != 0) &&
 		wantsURLs == (len(m.URLs) > 0) && (!m.Learner || m.Op == AddMember || m.Op == ReadmitMember) &&
@@ -121,6 +135,9 @@ func (m *MemberChange) wellFormed() bool {
 // toConfigChange validates m against the active configuration and converts it to a Raft configuration
 // change. The checks and their order are the same as in etcd.
 func (m *MemberChange) toConfigChange(config *raft.Configuration) (raft.ConfigChange, error) {
+	if m.Op == RaiseFormat {
+		return raft.ConfigChange{Format: recordedFormat(m.Format)}, nil
+	}
 	row, found := config.Find(m.ID)
 	if m.Op != AddMember && !found {
 		return raft.ConfigChange{}, ErrMemberNotFound

@@ -101,7 +101,7 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 			ErrIdentity, cfg.logDir(), rec.Member, rec.Cluster, uint64(cfg.Member), cfg.Cluster)
 		return nil, nil, errors.Join(err, log.Close())
 	}
-	if err := checkNotFenced(cfg, rec); err != nil {
+	if err := cmp.Or(checkFormat(cfg, rec), checkNotFenced(cfg, rec)); err != nil {
 		return nil, nil, errors.Join(err, log.Close())
 	}
 	return log, rec, nil
@@ -324,7 +324,8 @@ func raftConfig(cfg *Config, rec *wal.Recovered) raft.Config {
 	}
 	return raft.Config{
 		Lineages: cfg.Lineages, FoundingVotes: cfg.FoundingVotes, ReportTicks: reportTicks, RevisionFloor: uint64(max(cfg.RevisionFloor, 0)),
-		ID: cfg.Member, Incarnation: rec.Incarnation, Boot: rec.Boot, Nonce: cfg.Rand.Uint64() | 1,
+		Format: recordedFormat(cfg.Format),
+		ID:     cfg.Member, Incarnation: rec.Incarnation, Boot: rec.Boot, Nonce: cfg.Rand.Uint64() | 1,
 		ElectionTicks: cfg.ElectionTicks, HeartbeatTicks: cfg.HeartbeatTicks, PeerClosedTicks: cfg.PeerClosedTick,
 		DisablePreVote: cfg.DisablePreVote, DisableCheckQuorum: cfg.DisableCheckQuorum, ElectionSpreadTicks: cfg.ElectionSpreadTicks,
 		SuspectTicks:      cfg.SuspectTicks,

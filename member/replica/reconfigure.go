@@ -125,6 +125,9 @@ func (c *Core) tryConfig(r *Request) error {
 	if errors.Is(err, raft.ErrLearnerNotCaughtUp) && r.Kind == ChangeMember {
 		return ErrLearnerNotReady
 	}
+	if errors.Is(err, raft.ErrFormatUnread) {
+		return ErrFormatUnread
+	}
 	return err
 }
 
@@ -185,7 +188,7 @@ func temporary(err error) bool {
 var memberErrors = [...]error{
 	ErrMemberExists, ErrMemberNotFound, ErrPeerURLExists, ErrNotLearner, ErrLearnerNotReady, ErrTooManyLearners,
 	ErrBadMemberChange, // also sent for any error that isn't listed
-	ErrMemberRuns,
+	ErrMemberRuns, ErrFormatUnread,
 }
 
 func memberReplyCode(err error) replyCode {

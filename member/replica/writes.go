@@ -205,6 +205,7 @@ func (c *Core) register(own []*Request, out *Output) {
 // entries packs commands into the payloads of log entries, each within the limits on commands and bytes per entry.
 func (c *Core) entries(commands []state.Encoded) [][]byte {
 	var datas [][]byte
+	time := c.entryTime()
 	commandsMax := c.gate.CommandsMax(c.cfg.BatchCommandsMax)
 	for len(commands) > 0 {
 		n, bytes, names := 0, 0, 0
@@ -216,7 +217,7 @@ func (c *Core) entries(commands []state.Encoded) [][]byte {
 			bytes, names = bytes+size, names+len(commands[n].Caller.Name)
 			n++
 		}
-		datas = append(datas, state.AppendBatch(make([]byte, 0, bytes+names+32*n+16), commands[:n]))
+		datas = append(datas, state.AppendTimedBatch(make([]byte, 0, bytes+names+32*n+24), time, commands[:n]))
 		commands = commands[n:]
 	}
 	return datas

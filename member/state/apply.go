@@ -54,6 +54,7 @@ func (s *State) eachCommand(index, term uint64, data []byte, apply func(*Encoded
 		}
 		commands := s.ahead.commands
 		for i := range commands {
+			s.store.SetAttribution(attribution(batch.Time, &commands[i]))
 			apply(&commands[i].Encoded, commands[i].body)
 		}
 		s.ahead.reset()
@@ -61,6 +62,17 @@ func (s *State) eachCommand(index, term uint64, data []byte, apply func(*Encoded
 			return err
 		}
 	}
+}
+
+// attribution returns the time and the author that a command's revision records.
+func attribution(time int64, c *decoded) mvcc.Attribution {
+	if time == 0 {
+		return mvcc.Attribution{}
+	}
+	if revoke, ok := c.body.(*LeaseRevokeRequest); ok && revoke.Expired {
+		return mvcc.Attribution{Time: time, Lease: revoke.ID}
+	}
+	return mvcc.Attribution{Time: time, User: c.Caller.Name}
 }
 
 // applyCommand runs one command, unless the command is a duplicate, is blocked by an alarm, or lacks permission.

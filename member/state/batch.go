@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-db/holdfast/member/auth"
+	"github.com/holdfast-db/holdfast/mvcc"
 )
 
 // Encoded is a [Command] whose body is already encoded, so that many commands can be packed into one
@@ -16,8 +17,11 @@ type Encoded struct {
 	Body   []byte
 }
 
-// batchVersion is the format version, which is the first byte of every batch.
-const batchVersion = 2
+// The first byte of a batch is its format version. batchVersionTimed adds the time, as a uvarint after the version.
+const (
+	batchVersion      = 2
+	batchVersionTimed = 3
+)
 
 // A log entry's data is a batch of commands, encoded as shown below. A command's origin is its RequestID without
 // the sequence number, and identifies the process that received the request.
@@ -49,8 +53,16 @@ const CommandOverheadMax = 1 + 8 + 8 + 6*binary.MaxVarintLen64 + auth.NameBytesM
 
 // AppendBatch appends the encoding of a batch of commands. It copies the
 // bodies, which come from AppendBody.
-func AppendBatch(dst []byte, batch []Encoded) []byte {
-	dst = append(dst, batchVersion)
+func AppendBatch(dst []byte, batch []Encoded) []byte { return AppendTimedBatch(dst, 0, batch) }
+
+// AppendTimedBatch is like [AppendBatch], but the commands' revisions record the given [mvcc.Attribution.Time] and their
+// authors, unless time is 0. Release 0.11 can't read a batch with a time.
+func AppendTimedBatch(dst []byte, time int64, batch []Encoded) []byte {
+	if time == 0 {
+		dst = append(dst, batchVersion)
+	} else {
+		dst = binary.AppendUvarint(append(dst, batchVersionTimed), uint64(time))
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(batch)))
 	var origin RequestID
 	for i := range batch {
@@ -92,6 +104,8 @@ func sameOrigin(a, b *RequestID) bool {
 type Batch struct {
 	// Command is the command that Next last read. Its Body aliases the batch's data.
 	Command Encoded
+	// Time is the leader's time when it proposed the batch, or 0.
+	Time int64
 
 	r      reader
 	left   int
@@ -101,7 +115,10 @@ type Batch struct {
 // OpenBatch returns a reader for an encoded batch. [Batch.Err] reports any decoding error.
 func OpenBatch(data []byte) Batch {
 	b := Batch{r: reader{b: data}}
-	if v := b.r.byte(); b.r.err == nil && v != batchVersion {
+	switch v := b.r.byte(); {
+	case v == batchVersionTimed:
+		b.Time = b.r.time()
+	case b.r.err == nil && v != batchVersion:
 		b.r.unknown("batch version", uint64(v))
 	}
 	b.left = b.r.count(commandSizeMin)
@@ -154,6 +171,16 @@ func (r *reader) caller() auth.Caller {
 	}
 	c.Name = string(name)
 	return c
+}
+
+// time reads a known [mvcc.Attribution.Time].
+func (r *reader) time() int64 {
+	time := r.uvarint()
+	if time == 0 || time > mvcc.TimeMax {
+		r.fail("time out of range")
+		return 0
+	}
+	return int64(time)
 }
 
 func (b *Batch) id() RequestID {

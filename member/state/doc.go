@@ -51,6 +51,9 @@
 // (batch.go). [CheckBody] validates a command before it is proposed, so every replica
 // can apply every logged command; Apply treats anything else as corruption.
 //
+// A batch may carry the leader's time. Each revision then records that time and its author, who is the command's caller
+// or the lease that expired ([mvcc.Attribution]). No result depends on the time.
+//
 // Leases (lease.go) hold the replicated fields: ID, TTL, checkpoint and keys. Only the leader tracks expiry
 // (package member/internal/expiry); the leader learns of changes through Options.LeaseChanged.
 //

@@ -25,6 +25,10 @@ import (
 //	         the previous record, sub, version uvarint, key bytes; if version > 0:
 //	         main minus create revision uvarint, lease varint, value bytes
 //
+// A state that records times has version 5. Its first kv record always has the raised revision, and then the mark from
+// which the store records times: revision, time varint. A key version with a time ends with: time uvarint, user bytes,
+// expired lease varint.
+//
 // A lease's keys are not stored, because each key's newest version names its lease.
 const (
 	sectionMeta    = "meta"
@@ -37,12 +41,31 @@ const (
 	sectionKV      = "kv"
 )
 
-// exportVersion is the format version of the records. The snapshot file has a separate version.
-const exportVersion = 4
+// The format versions of the records. The snapshot file has a separate version.
+const (
+	exportVersion      = 4
+	exportVersionTimed = 5
+)
 
-// Format is the version of the state's representation in snapshots. [State.Hash] may differ between formats, so
-// members compare their state hashes only if their formats are equal.
-const Format = exportVersion
+const (
+	// Format is the highest version of the state's representation in snapshots that this release reads.
+	Format = exportVersionTimed
+	// HashFormat is the format that last changed the function [State.Hash].
+	HashFormat = exportVersion
+)
+
+// Comparable reports whether this release computes the same hash as the writer of a state of the given format.
+func Comparable(format uint32) bool { return format >= HashFormat && format <= Format }
+
+// Format returns the version in which the state is exported, which is the oldest version that can represent the state.
+func (s *State) Format() uint32 { return uint32(versionFor(s.store.TimedSince())) }
+
+func versionFor(since mvcc.TimeMark) byte {
+	if since == (mvcc.TimeMark{}) {
+		return exportVersion
+	}
+	return exportVersionTimed
+}
 
 const (
 	memberLearner byte = 1 << iota
@@ -137,7 +160,7 @@ func (e *Exporter) meta(b []byte) ([]byte, bool) {
 	if e.at > 0 {
 		return nil, false
 	}
-	b = binary.AppendUvarint(append(b, exportVersion), e.view.applied)
+	b = binary.AppendUvarint(append(b, versionFor(e.view.KV.TimedSince())), e.view.applied)
 	b = binary.AppendUvarint(b, e.view.term)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, e.view.auth.Revision()), e.view.auth.EnabledAt())
 	b = appendBool(b, e.known)
@@ -248,7 +271,7 @@ func (e *Exporter) version(b []byte) ([]byte, bool) {
 	if !ok {
 		return nil, false
 	}
-	b = appendVersion(b, &r, e.main)
+	b = appendAttribution(appendVersion(b, &r, e.main), &r.Attribution)
 	e.main = r.Revision.Main
 	return b, true
 }
@@ -257,10 +280,22 @@ func appendStoreMeta(b []byte, m mvcc.SnapshotMeta) []byte {
 	b = binary.AppendVarint(binary.AppendVarint(b, m.Revision), m.CompactRevision)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Keys), m.Records)
 	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, m.Chain), m.Live)
-	if m.Raised > 0 {
+	switch {
+	case versionFor(m.TimedSince) == exportVersionTimed:
+		b = binary.AppendVarint(b, m.Raised)
+		b = binary.AppendVarint(binary.AppendVarint(b, m.TimedSince.Revision), m.TimedSince.Time)
+	case m.Raised > 0:
 		b = binary.AppendVarint(b, m.Raised)
 	}
 	return b
+}
+
+func appendAttribution(b []byte, a *mvcc.Attribution) []byte {
+	if a.Time == 0 {
+		return b
+	}
+	b = appendBytes(binary.AppendUvarint(b, uint64(a.Time)), a.User)
+	return binary.AppendVarint(b, a.Lease)
 }
 
 func appendVersion(b []byte, r *mvcc.Record, main int64) []byte {

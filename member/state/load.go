@@ -15,11 +15,12 @@ var ErrBadSnapshot = errors.New("state: bad snapshot")
 // Loader builds a [State] from an [Exporter]'s records. It validates every record: the State that
 // Finish returns satisfies all invariants and has the exported hash.
 type Loader struct {
-	state *State
-	hash  uint64 // the hash recorded in the snapshot
-	begun bool   // the meta section has been read
-	kv    *mvcc.Loader
-	main  int64 // main revision of the last key version read; the next is stored as a delta
+	state    *State
+	hash     uint64 // the hash recorded in the snapshot
+	begun    bool   // the meta section has been read
+	timed    bool   // the snapshot has exportVersionTimed
+	kv       *mvcc.Loader
+	versions versionReader
 	// leased is true if any key version read so far has a lease. If none has, Finish can skip walking all keys to
 	// attach them to their leases.
 	leased bool
@@ -67,7 +68,8 @@ func (l *Loader) Add(section string, record []byte) error {
 }
 
 func (l *Loader) meta(r *reader) {
-	if v := r.byte(); r.err == nil && v != exportVersion {
+	v := r.byte()
+	if l.timed = v == exportVersionTimed; r.err == nil && v != exportVersion && !l.timed {
 		r.unknown("snapshot version", uint64(v))
 	}
 	s := l.state
@@ -164,23 +166,9 @@ func (l *Loader) lease(r *reader) error {
 // store, and each later record is one version of a key.
 func (l *Loader) version(r *reader) error {
 	if l.kv == nil {
-		meta := mvcc.SnapshotMeta{Revision: r.varint(), CompactRevision: r.varint(),
-			Keys: r.uvarint(), Records: r.uvarint(), Chain: r.fixed64(), Live: r.fixed64()}
-		if len(r.b) > 0 {
-			if meta.Raised = r.varint(); meta.Raised == 0 {
-				r.fail("revision bump to revision 0")
-			}
-		}
-		if err := r.close(); err != nil {
-			return err
-		}
-		var err error
-		if l.kv, err = mvcc.NewLoader(meta, l.state.options.Store); err == nil && l.state.options.Run != nil {
-			l.kv.SetRun(l.state.options.Run)
-		}
-		return err
+		return l.beginStore(r)
 	}
-	v := readVersion(r, &l.main)
+	v := l.versions.read(r)
 	if err := r.close(); err != nil {
 		return err
 	}
@@ -188,17 +176,58 @@ func (l *Loader) version(r *reader) error {
 	return l.kv.Add(v)
 }
 
-// readVersion decodes one version of a key. A record stores its main revision as the difference from the previous
-// record's, so *main must hold the previous record's main revision. readVersion updates *main for the next call.
-func readVersion(r *reader, main *int64) mvcc.Record {
+// beginStore reads the header of the kv section.
+func (l *Loader) beginStore(r *reader) (err error) {
+	meta := mvcc.SnapshotMeta{Revision: r.varint(), CompactRevision: r.varint(),
+		Keys: r.uvarint(), Records: r.uvarint(), Chain: r.fixed64(), Live: r.fixed64()}
+	switch {
+	case l.timed:
+		meta.Raised = r.varint()
+		if meta.TimedSince = (mvcc.TimeMark{Revision: r.varint(), Time: r.varint()}); meta.TimedSince.Revision == 0 {
+			r.fail("times since revision 0")
+		}
+	case len(r.b) > 0:
+		if meta.Raised = r.varint(); meta.Raised == 0 {
+			r.fail("revision bump to revision 0")
+		}
+	}
+	if err := r.close(); err != nil {
+		return err
+	}
+	if l.kv, err = mvcc.NewLoader(meta, l.state.options.Store); err != nil {
+		return err
+	}
+	if run := l.state.options.Run; run != nil {
+		l.kv.SetRun(run)
+	}
+	for _, user := range l.users {
+		l.kv.ExpectUser(user.Name)
+	}
+	return nil
+}
+
+// versionReader decodes consecutive versions of keys.
+type versionReader struct {
+	main int64  // main revision of the previous version; the next is stored as a delta
+	user string // the previous author, whose name the next version probably shares
+}
+
+func (d *versionReader) read(r *reader) mvcc.Record {
 	v := mvcc.Record{Rank: r.uvarint()}
-	*main += int64(r.uvarint())
-	v.Revision = mvcc.Revision{Main: *main, Sub: int64(r.uvarint())}
+	d.main += int64(r.uvarint())
+	v.Revision = mvcc.Revision{Main: d.main, Sub: int64(r.uvarint())}
 	v.Version = int64(r.uvarint())
 	v.Key = r.bytes()
 	if v.Version != 0 {
 		v.CreateRevision = v.Revision.Main - int64(r.uvarint())
 		v.Lease, v.Value = r.varint(), r.bytes()
+	}
+	if len(r.b) > 0 {
+		v.Attribution.Time = r.time()
+		if user := r.bytes(); string(user) != d.user {
+			d.user = string(user)
+		}
+		v.Attribution.User, v.Attribution.Lease = d.user, r.varint()
 	}
 	return v
 }

@@ -21,7 +21,7 @@ func (l *Loader) Take(section string, records []byte) (work func(), finish func(
 	if len(r.b) == 0 {
 		return nil, nil, r.err
 	}
-	p := &loadPart{records: r.b, main: l.main}
+	p := &loadPart{records: r.b, versions: l.versions}
 	independent, size := l.scanVersions(r.b)
 	if !independent {
 		return nil, func() error { return p.addEach(l) }, nil
@@ -34,30 +34,30 @@ func (l *Loader) Take(section string, records []byte) (work func(), finish func(
 // independent of earlier blocks, meaning that every version could be the oldest of its key. It also estimates the
 // memory that the store needs for the block.
 //
-// Revisions are delta-encoded, so scanVersions advances l.main to the block's last revision, the base for the next
+// Revisions are delta-encoded, so scanVersions advances l.versions.main to the block's last revision, the base for the next
 // block.
 func (l *Loader) scanVersions(records []byte) (independent bool, size int) {
 	independent = true
 	for r := (reader{b: records}); len(r.b) > 0; {
 		head := reader{b: r.bytes()}
 		_ = head.uvarint() // rank
-		l.main += int64(head.uvarint())
+		l.versions.main += int64(head.uvarint())
 		// In memory, a record takes about as much as its remaining encoded fields, plus a varint for its absolute
 		// main revision, plus about one byte for the field that counts reclaimable bytes.
-		size += len(head.b) + (bits.Len64(uint64(l.main))+6)/7 + 1
+		size += len(head.b) + (bits.Len64(uint64(l.versions.main))+6)/7 + 1
 		_ = head.uvarint() // sub-revision
-		independent = independent && l.kv.MayBeFirst(l.main, int64(head.uvarint()))
+		independent = independent && l.kv.MayBeFirst(l.versions.main, int64(head.uvarint()))
 	}
 	return independent, size
 }
 
 // loadPart is one block of key versions from a snapshot, which Loader.Take has set aside to be decoded later.
 type loadPart struct {
-	records []byte
-	main    int64 // main revision of the previous record
-	kv      *mvcc.LoaderPart
-	leased  bool // some version in the block has a lease
-	err     error
+	records  []byte
+	versions versionReader
+	kv       *mvcc.LoaderPart
+	leased   bool // some version in the block has a lease
+	err      error
 }
 
 // build decodes the block's key versions into p.kv, which join later adds to the store. build doesn't depend on
@@ -93,7 +93,7 @@ func (p *loadPart) each(f func(*mvcc.Record) error) error {
 	var v mvcc.Record // escapes to the heap through f, so allocate it only once
 	for len(all.b) > 0 {
 		r := reader{b: all.bytes()}
-		v = readVersion(&r, &p.main)
+		v = p.versions.read(&r)
 		if err := r.close(); err != nil {
 			return err
 		}

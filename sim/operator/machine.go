@@ -86,6 +86,7 @@ func (m *machine) config() replica.Config {
 	c.SegmentBytes, c.HistoryChunkBytes, c.ScrubTicks, c.HashEntries = 32<<10, 4<<10, 0, 4
 	c.CatchUpEntries, c.SnapshotBenches = 1, w.benches
 	c.Lineages, c.RevisionFloor = true, w.now.Microseconds()
+	c.WallClock = func() int64 { return w.now.Milliseconds() }
 	switch {
 	case w.sequence.tiny:
 		c.SnapshotLogBytesMin, c.MessageEntriesMax = 512, 2

@@ -46,7 +46,7 @@ type replayer struct {
 func (a *Archive) load(base *file) (*replayer, error) {
 	s, err := a.readBase(base)
 	if err == nil && (s.AppliedIndex() != base.From.Index || s.AppliedTerm() != base.From.Term || s.Revision() != base.From.Revision ||
-		base.From.HashFormat == state.Format && s.Hash() != base.From.Hash) {
+		state.Comparable(base.From.HashFormat) && s.Hash() != base.From.Hash) {
 		err = errors.New("the state doesn't match the header")
 	}
 	if err != nil {
@@ -190,7 +190,7 @@ func (r *replayer) applyBatch(b *batch) error {
 
 // compareHash compares the state with the hash that a member reported for the last applied entry, if there is one.
 func (r *replayer) compareHash() error {
-	if r.at.HashFormat != state.Format || r.compared == r.at.Index {
+	if !state.Comparable(r.at.HashFormat) || r.compared == r.at.Index {
 		return nil
 	}
 	if hash := r.state.Hash(); !r.SkipHashes && (hash != r.at.Hash || r.state.Revision() != r.at.Revision) {

@@ -73,7 +73,7 @@ func (m *Member) appliedState(ctx context.Context, export bool) (appliedState, e
 			return
 		}
 		a = appliedState{stamps: meta.Stamps, Position: feed.Position{Lineage: meta.Config.Config.Lineage.ID,
-			Index: s.AppliedIndex(), Term: s.AppliedTerm(), HashFormat: state.Format, Hash: s.Hash(), Revision: s.Revision()}}
+			Index: s.AppliedIndex(), Term: s.AppliedTerm(), HashFormat: s.Format(), Hash: s.Hash(), Revision: s.Revision()}}
 		if export {
 			a.export = s.Export()
 		}

@@ -34,6 +34,7 @@ func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	c.DisableAdmission = set.DisableAdmission
 	c.BatchPolicy, c.Clock = set.BatchPolicy, func() int64 { return stopwatch.Start().Micros() }
 	c.LogClock, c.ShareBuffers = c.Clock, true
+	c.WallClock = func() int64 { return time.Now().UnixMilli() }
 	c.InflightMessagesMax = cmp.Or(int(set.MaxInflightAppends), c.InflightMessagesMax)
 	c.HashEntries = cmp.Or(set.Seams.HashEntries, c.HashEntries)
 	c.SnapshotLogBytesMin = cmp.Or(set.Seams.SnapshotLogBytes, c.SnapshotLogBytesMin)

@@ -26,7 +26,7 @@ const statesMax = 64 << 10
 // states is the response of statesPath.
 type states struct {
 	Member uint64      `json:"member"`
-	Format int         `json:"format"` // state.Format of the hashed state
+	Format int         `json:"format"` // state.HashFormat of the hashed state
 	Hashes []stateHash `json:"hashes"`
 	Copied uint64      `json:"copied,omitempty"` // see replica.MemberHashes
 }
@@ -42,7 +42,7 @@ func (h *handler) serveStates(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	own := h.member.StateHashes()
-	answer := states{Member: h.set.Member, Format: state.Format, Hashes: []stateHash{}, Copied: uint64(own.Copied)}
+	answer := states{Member: h.set.Member, Format: state.HashFormat, Hashes: []stateHash{}, Copied: uint64(own.Copied)}
 	for _, s := range own.Hashes {
 		answer.Hashes = append(answer.Hashes, stateHash{Index: uint64(s.At.Index), Term: uint64(s.At.Term), Hash: s.Hash})
 	}
@@ -75,8 +75,8 @@ func (c *Client) statesOf(ctx context.Context, m state.Member) replica.MemberHas
 		if err == nil && answer.Member != m.ID {
 			err = fmt.Errorf("a different member, %s, responds at this URL", settings.Hex(answer.Member))
 		}
-		if err == nil && answer.Format != state.Format {
-			err = fmt.Errorf("the peer's state has format %d, but this member's has format %d", answer.Format, state.Format)
+		if err == nil && answer.Format != state.HashFormat {
+			err = fmt.Errorf("the peer's state has format %d, but this member's has format %d", answer.Format, state.HashFormat)
 		}
 		if err != nil {
 			c.Log.Debug("cannot compare state hashes", "peer-url", u, "reason", err.Error())

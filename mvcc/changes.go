@@ -1,0 +1,191 @@
+package mvcc
+
+import (
+	"bytes"
+	"container/heap"
+	"iter"
+	"math"
+	"slices"
+	"sort"
+)
+
+// Change is one stored version of a key. Its slices alias the store's memory.
+type Change struct {
+	Revision Revision
+	// KV is the new version. A deletion has only Key and ModRevision, and the Version 0.
+	KV KeyValue
+	// Prev is the version that the change replaced. It is nil for a new key, and at or below the compacted revision.
+	Prev        *KeyValue
+	Attribution Attribution
+}
+
+// Changes yields the changes of the keys in [key, end), newest first. It starts below the revision before, or at the newest
+// change if before is zero, and ends above the main revision after. At or below the compacted revision, only the versions
+// that were current at that revision remain.
+//
+// The cost is in proportion to the changes that the caller consumes. While the range has a good share of all changes,
+// Changes reads the history backward. It then searches the index, in which each node knows its newest revision. That search
+// alone would be slow on the later pages of a long list, because it must visit every key that has changed since.
+func (v *View) Changes(key, end []byte, after int64, before Revision) iter.Seq[Change] {
+	if before == (Revision{}) {
+		before.Main = math.MaxInt64
+	}
+	return func(yield func(Change) bool) {
+		w := changeWalk{view: v, keys: spanOf(key, end), after: after, before: before, yield: yield}
+		if !w.keys.empty() && (w.keys.single || w.readHistory()) {
+			w.searchIndex()
+		}
+	}
+}
+
+// changeWalk is the state of one iteration of View.Changes.
+type changeWalk struct {
+	view   *View
+	keys   span
+	after  int64
+	before Revision // all remaining changes are below this revision
+	yield  func(Change) bool
+}
+
+// recordsPerChange is the number of records that readHistory may read for each change that it finds.
+const recordsPerChange = 64
+
+// readHistory yields changes from the history, up to the first chunk that has few changes in the range. It reports whether
+// the walk continues.
+func (w *changeWalk) readHistory() bool {
+	chunks := w.view.log.chunks
+	for i := sort.Search(len(chunks), func(i int) bool { return !chunks[i].first.Less(w.before) }) - 1; i >= 0; i-- {
+		found, records := w.readChunk(i)
+		for _, at := range slices.Backward(found) {
+			it := w.view.tree.get(at.key())
+			if it != nil && w.view.shows(it, &at) && !w.yield(w.view.change(it, it.find(at.revision()))) {
+				return false
+			}
+		}
+		if w.before = chunks[i].first; w.before.Main <= w.after {
+			return false
+		}
+		if len(found)*recordsPerChange < records {
+			return true
+		}
+	}
+	return false
+}
+
+// readChunk returns the wanted versions in the history's i-th chunk, and the number of records that it has read.
+func (w *changeWalk) readChunk(i int) (found []version, records int) {
+	for off := 0; off < w.view.log.end(i); records++ {
+		r, at, next := w.view.log.chunks[i].read(off)
+		if !r.rev.Less(w.before) {
+			break
+		}
+		if r.rev.Main > w.after && w.keys.contains(r.key) {
+			found = append(found, at)
+		}
+		off = next
+	}
+	return found, records
+}
+
+// searchIndex yields the remaining changes by a best-first search of the index.
+func (w *changeWalk) searchIndex() {
+	queue := &candidates{{node: w.view.tree.root}}
+	for queue.Len() > 0 {
+		next := heap.Pop(queue).(candidate)
+		switch {
+		case next.node != nil:
+			w.expand(queue, next.node)
+		case !w.yield(w.view.change(next.item, next.position)):
+			return
+		default:
+			w.offer(queue, next.item, next.position-1)
+		}
+	}
+}
+
+// expand queues the children of n, or the newest wanted version of each of its keys.
+func (w *changeWalk) expand(queue *candidates, n *node) {
+	children, items := n.within(w.keys)
+	for _, child := range children {
+		if child.newest > w.after {
+			heap.Push(queue, candidate{newest: Revision{Main: child.newest, Sub: math.MaxInt64}, node: child})
+		}
+	}
+	for i := range items {
+		it := &items[i]
+		below := sort.Search(it.count(), func(k int) bool {
+			at := it.nth(k)
+			return at.main >= w.before.Main && !at.revision().Less(w.before)
+		})
+		w.offer(queue, it, below-1)
+	}
+}
+
+// offer queues the key's version at the given position, if there is such a version and the walk wants it.
+func (w *changeWalk) offer(queue *candidates, it *item, position int) {
+	if position < 0 {
+		return
+	}
+	if at := it.nth(position); at.main > w.after && w.view.shows(it, &at) {
+		heap.Push(queue, candidate{newest: at.revision(), item: it, position: position})
+	}
+}
+
+// candidate is a subtree of the index, or one version of a key.
+type candidate struct {
+	newest   Revision // no change of the candidate is later
+	node     *node
+	item     *item
+	position int
+}
+
+// candidates implements heap.Interface, with the newest candidate first.
+type candidates []candidate
+
+func (q candidates) Len() int           { return len(q) }
+func (q candidates) Less(i, j int) bool { return q[j].newest.Less(q[i].newest) }
+func (q candidates) Swap(i, j int)      { q[i], q[j] = q[j], q[i] }
+func (q *candidates) Push(x any)        { *q = append(*q, x.(candidate)) }
+
+func (q *candidates) Pop() any {
+	last := (*q)[len(*q)-1]
+	*q = (*q)[:len(*q)-1]
+	return last
+}
+
+// shows reports whether the version at, which has the key of the item, is part of the view's logical history. The result
+// doesn't depend on the progress of physical compaction.
+func (v *View) shows(it *item, at *version) bool {
+	if at.main > v.compacted {
+		return true
+	}
+	current, ok := it.versionAt(v.compacted)
+	return ok && !current.tombstone() && current.revision() == at.revision()
+}
+
+// change describes the key's version at the given position.
+func (v *View) change(it *item, position int) Change {
+	at := it.nth(position)
+	r := at.load()
+	c := Change{Revision: r.rev, KV: r.kv(), Attribution: v.users.decode(r.attribution)}
+	if r.version != 1 && r.rev.Main > v.compacted {
+		replaced := it.nth(position - 1)
+		prev := replaced.load()
+		c.Prev = new(prev.kv())
+	}
+	return c
+}
+
+// within returns the children of n that may hold keys of s, or a leaf's items in s.
+func (n *node) within(s span) (children []*node, items []item) {
+	if n.leaf() {
+		first, _ := n.slot(s.lo)
+		items = n.items[first:]
+		return nil, items[:sort.Search(len(items), func(i int) bool { return !s.below(items[i].key()) })]
+	}
+	first := n.child(s.lo)
+	last := sort.Search(len(n.keys), func(i int) bool { return !s.below(n.keys[i]) })
+	return n.children[first : max(first, last)+1], nil
+}
+
+func (s span) contains(key []byte) bool { return bytes.Compare(key, s.lo) >= 0 && s.below(key) }

@@ -1,0 +1,182 @@
+package mvcc
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// loggedChange is a change as the test remembers it.
+type loggedChange struct {
+	rev         Revision
+	key         string
+	value, prev string // empty if the key doesn't exist
+	by          Attribution
+}
+
+// timedHistory writes random changes to a store, and lists those changes independently.
+type timedHistory struct {
+	t      *testing.T
+	random *rand.Rand
+	store  *Store
+	values map[string]string
+	log    []loggedChange
+}
+
+func (h *timedHistory) key() string { return fmt.Sprintf("%03d", h.random.IntN(400)) }
+
+func (h *timedHistory) attribution() Attribution {
+	time := 1 + h.random.Int64N(TimeMax)
+	return []Attribution{{}, {Time: time}, {Time: time, Lease: -time}, {Time: time, User: h.key()}}[h.random.IntN(4)]
+}
+
+func (h *timedHistory) record(sub int, key, value string, by Attribution) {
+	h.log = append(h.log, loggedChange{Revision{Main: h.store.Revision(), Sub: int64(sub)}, key, value, h.values[key], by})
+	h.values[key] = value
+}
+
+func (h *timedHistory) step() {
+	by, key := h.attribution(), h.key()
+	h.store.SetAttribution(by)
+	switch choice := h.random.IntN(200); {
+	case choice == 0:
+		_ = h.store.Compact(1 + h.random.Int64N(h.store.Revision())) // may be below an earlier compaction
+	case choice == 1:
+		h.reload()
+	case choice < 20:
+		h.store.CompactStep(50)
+	case choice < 30:
+		deleted, _ := h.store.DeleteRange(&DeleteRangeRequest{Key: []byte(key), End: []byte(key[:2] + ":"), PrevKV: true}, nil)
+		for sub, kv := range deleted.Prev {
+			h.record(sub, string(kv.Key), "", by)
+		}
+	default:
+		value := fmt.Sprint(len(h.log))
+		mustPut(h.t, h.store, []byte(key), []byte(value))
+		h.record(0, key, value, by)
+	}
+}
+
+func (h *timedHistory) reload() {
+	v := h.store.View()
+	e := v.Exporter()
+	e.Close()
+	l, err := NewLoader(e.Meta(), Options{ChunkBytes: 4096})
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	l.ExpectUser(h.key())
+	if err := v.Export(l.Add); err != nil {
+		h.t.Fatal(err)
+	}
+	if h.store, err = l.Finish(); err != nil || h.store.Hash() != v.Hash() || h.store.TimedSince() != v.TimedSince() {
+		h.t.Fatalf("the loaded store differs: %v", err)
+	}
+}
+
+func (h *timedHistory) want(keys span, after int64, before Revision) (list []loggedChange) {
+	compacted, older := h.store.CompactRevision(), map[string]bool{}
+	for _, c := range slices.Backward(h.log) {
+		if c.rev.Main <= compacted {
+			discarded := older[c.key] || c.value == ""
+			if older[c.key], c.prev = true, ""; discarded {
+				continue
+			}
+		}
+		if keys.contains([]byte(c.key)) && c.rev.Main > after && (before == Revision{} || c.rev.Less(before)) {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+func (h *timedHistory) check() {
+	key, after, before := []byte(h.key()), h.random.Int64N(2)*h.random.Int64N(h.store.Revision()), Revision{}
+	end := [][]byte{nil, {0}, []byte(h.key()), append(key[:3:3], 'z')}[h.random.IntN(4)]
+	if h.random.IntN(2) == 0 {
+		before = h.log[h.random.IntN(len(h.log))].rev
+	}
+	v := h.store.View()
+	var got []loggedChange
+	for c := range v.Changes(key, end, after, before) {
+		change := loggedChange{rev: c.Revision, key: string(c.KV.Key), value: string(c.KV.Value), by: c.Attribution}
+		if c.Prev != nil {
+			change.prev = string(c.Prev.Value)
+		}
+		if by, ok := v.AttributionAt(c.KV.Key, c.Revision.Main); !ok || by != c.Attribution {
+			h.t.Fatalf("AttributionAt: %+v, %v for %+v", by, ok, change)
+		}
+		got = append(got, change)
+	}
+	if want := h.want(spanOf(key, end), after, before); !slices.Equal(got, want) {
+		h.t.Fatalf("[%q, %q) after %d before %v, compacted at %d:\ngot  %v\nwant %v", key, end, after, before, v.CompactRevision(), got, want)
+	}
+}
+
+func TestChangesSurviveCompactionsAndSnapshots(t *testing.T) {
+	for seed := range uint64(12) {
+		h := timedHistory{t: t, random: rand.New(rand.NewPCG(seed, 0)), store: NewStore(Options{ChunkBytes: 4096}), values: map[string]string{}}
+		for i := range 1500 {
+			if h.step(); i%10 == 9 {
+				h.check()
+			}
+		}
+	}
+}
+
+func TestUserTableIsBounded(t *testing.T) {
+	s := NewStore(Options{})
+	for i := range usersMax + 10 {
+		by := Attribution{Time: 1, User: fmt.Sprint(i)}
+		s.SetAttribution(by)
+		mustPut(t, s, []byte("k"), nil)
+		if got, _ := s.View().AttributionAt([]byte("k"), s.Revision()); got != by {
+			t.Fatalf("got %+v, want %+v", got, by)
+		}
+	}
+	if len(s.users.userNames) != usersMax {
+		t.Fatalf("%d names", len(s.users.userNames))
+	}
+}
+
+func TestRevisionAt(t *testing.T) {
+	const now, future = 1000, 1_000_000
+	exact := func(rev int64) Moment { return Moment{Earliest: rev, Latest: rev, Recorded: true} }
+	either := func(earliest, latest int64) Moment { return Moment{Earliest: earliest, Latest: latest, Recorded: true} }
+	tooOld := func(rev int64) Moment { return Moment{Earliest: rev, Latest: rev, Recorded: true, TooOld: true} }
+	for name, c := range map[string]struct {
+		times         []int64 // of the puts at revision 2, 3, …; a negative time belongs to a key outside the range
+		compact, time int64
+		want          Moment
+	}{
+		"between changes":                   {[]int64{10, 20, 30}, 0, 25, exact(3)},
+		"at a change":                       {[]int64{10, 20, 30}, 0, 20, exact(3)},
+		"after all changes":                 {[]int64{10, 20, -30}, 0, 25, exact(4)},
+		"before the first record":           {[]int64{10, 20}, 0, 9, tooOld(1)},
+		"no times":                          {[]int64{0, 0}, 0, 9, Moment{Earliest: 1, Latest: 1, TooOld: true}},
+		"after the upgrade":                 {[]int64{0, 0, -10, 20}, 0, 15, exact(4)},
+		"before the upgrade":                {[]int64{0, 0, -10, 20}, 0, 5, tooOld(1)},
+		"after the compacted revision":      {[]int64{10, -20, 30}, 3, 25, exact(3)},
+		"before the compacted revision":     {[]int64{10, -20, 30}, 3, 15, tooOld(3)},
+		"clock went back":                   {[]int64{10, 40, 20, 50}, 0, 30, either(2, 4)},
+		"later than the wrong clock":        {[]int64{10, 40, 20, 50}, 0, 45, exact(4)},
+		"clock went back for another key":   {[]int64{10, -40, 20, 50}, 0, 30, exact(4)},
+		"beside a time in the future":       {[]int64{10, future, 20, 30}, 0, 15, either(2, 3)},
+		"later than a time in the future":   {[]int64{10, future, 20, 30}, 0, 25, exact(4)},
+		"the caller's clock is far behind":  {[]int64{10, future, 2 * future}, 0, future, exact(3)},
+		"compacted at a time in the future": {[]int64{10, future, 20, 30}, 3, 25, exact(4)},
+	} {
+		s := NewStore(Options{})
+		for _, time := range c.times {
+			s.SetAttribution(Attribution{Time: max(time, -time)})
+			mustPut(t, s, []byte(map[bool]string{true: "in", false: "out"}[time >= 0]), nil)
+		}
+		if err := s.Compact(c.compact); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.View().RevisionAt([]byte("i"), []byte("j"), c.time, now); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
