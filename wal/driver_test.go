@@ -192,7 +192,9 @@ func (d *driver) randomEntries(prev raft.EntryID, term raft.Term) (es []raft.Ent
 		e := entry(prev.Index+1+raft.Index(i), max(term, 1), size+20)
 		switch d.rng.IntN(15) {
 		case 0:
-			e.Type, e.Data = raft.EntryConfig, raft.AppendConfiguration(nil, testConfig(1+d.rng.IntN(5)))
+			config := testConfig(1 + d.rng.IntN(5))
+			config.Format = raft.Format(size % 2 * 2)
+			e.Type, e.Data = raft.EntryConfig, raft.AppendConfiguration(nil, config)
 			e = seal(e)
 		case 1:
 			e.Type, e.Data = raft.EntryNoop, nil

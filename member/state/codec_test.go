@@ -449,6 +449,7 @@ func FuzzApply(f *testing.F) {
 	revoke := AppendBody(nil, &LeaseRevokeRequest{ID: 5})
 	id := RequestID{Member: 1, Incarnation: 2, Boot: 3, Seq: 4}
 	f.Add(AppendBatch(nil, []Encoded{{ID: id, Body: put}}))
+	f.Add(AppendTimedBatch(nil, 300, []Encoded{{ID: id, Body: put}}))
 	f.Add(AppendBatch(nil, []Encoded{{Body: grant}, {Body: leased}, {Body: revoke}}))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -463,7 +464,7 @@ func FuzzApply(f *testing.F) {
 		if outcomes[0] != outcomes[1] {
 			t.Fatalf("two replicas:\n%s\n%s", outcomes[0], outcomes[1])
 		}
-		if list, err := readBatch(data); err == nil && !bytes.Equal(AppendBatch(nil, list), data) {
+		if list, err := readBatch(data); err == nil && !bytes.Equal(AppendTimedBatch(nil, OpenBatch(data).Time, list), data) {
 			t.Fatalf("batch %x isn't canonical", data)
 		}
 	})

@@ -61,7 +61,7 @@ func (a *author) entries(n, keys int, seq *uint64) (list [][]byte) {
 			id := state.RequestID{Member: 1 + uint64(a.rng.IntN(2)), Incarnation: 7, Boot: 1, Seq: *seq - uint64(a.rng.IntN(3))}
 			batch = append(batch, state.Encoded{ID: id, Term: 1, Body: state.AppendBody(nil, a.body(keys))})
 		}
-		list = append(list, state.AppendBatch(nil, batch))
+		list = append(list, state.AppendTimedBatch(nil, int64(*seq%5), batch))
 	}
 	return list
 }

@@ -339,7 +339,7 @@ func (m *machine) entry(t *rapid.T) {
 			want = append(want, fmt.Sprint(e.ID, m.oracle.rev, err))
 		}
 	}
-	data := AppendBatch(nil, batch)
+	data := AppendTimedBatch(nil, rapid.Int64Range(0, 3).Draw(t, "time"), batch)
 	for i, s := range m.states {
 		var got []string
 		err := s.Apply(s.applied+1, m.term, data, func(id RequestID, r *Result) {
@@ -593,6 +593,8 @@ func FuzzLoader(f *testing.F) {
 	s := newFixture(f)
 	s.must(&LeaseGrantRequest{ID: 7, TTL: 60})
 	s.must(put("k", "v", 7))
+	s.time = 300
+	s.must(put("k", "timed", 7))
 	enableAuth(s)
 	for _, r := range exported(s.State) {
 		f.Add(uint8(slices.Index([]string{sectionMeta, sectionRoles, sectionUsers, sectionMembers, sectionWindows, sectionAlarms, sectionLeases, sectionKV}, r.section)), r.record)

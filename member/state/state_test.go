@@ -19,6 +19,7 @@ type fixture struct {
 	testing.TB
 	*State
 	now, seq uint64 // the leader's term; the last request's number
+	time     int64  // of the next entries, or 0
 	replies  map[RequestID]*Result
 }
 
@@ -39,7 +40,7 @@ func (f *fixture) id() RequestID {
 func (f *fixture) send(e Encoded) *Result {
 	f.Helper()
 	delete(f.replies, e.ID)
-	if err := f.Apply(f.applied+1, f.now, AppendBatch(nil, []Encoded{e}), f.reply); err != nil {
+	if err := f.Apply(f.applied+1, f.now, AppendTimedBatch(nil, f.time, []Encoded{e}), f.reply); err != nil {
 		f.Fatalf("apply: %v", err)
 	}
 	return f.replies[e.ID]
