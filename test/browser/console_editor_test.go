@@ -54,7 +54,7 @@ func (c *consoleTest) brokenTOML() {
 	c.fill("#value", "title = \"unclosed\n[db\n")
 	c.shows("#verdict", "Line 1", "invalid TOML")
 	c.click("#save")
-	c.shows("#problem", "Not saved: invalid TOML")
+	c.shows("#problem", "Not saved.", "invalid TOML")
 	c.screenshot("toml")
 	c.click("#discard")
 	c.shows("#verdict", "Valid TOML")

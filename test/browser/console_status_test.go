@@ -111,13 +111,7 @@ func (c *consoleTest) nearQuota() {
 	c.click("#condition")
 	c.shows("#cluster", "its quota needs attention", "quota is used", "is history", "writes stop", "holdfast compaction --keep 0")
 	c.screenshot("near-quota")
-	c.cluster.retry(func(ctx context.Context) (any, error) {
-		_, err := c.cluster.root.Compact(ctx, revision)
-		if err != nil && strings.Contains(err.Error(), "compacted") {
-			return nil, nil
-		}
-		return nil, err
-	})
+	c.compact(revision)
 	c.shows("#health", "The cluster is healthy")
 }
 

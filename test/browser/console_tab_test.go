@@ -118,7 +118,7 @@ func (p consoleTab) save() {
 func (p consoleTab) saveOutcome() string {
 	p.t.Helper()
 	p.holds("#save", `e && e.textContent !== "Saving…"`)
-	if problem := p.text("#problem"); strings.Contains(problem, "not respond") || strings.Contains(problem, "login token") {
+	if problem := p.text("#problem"); strings.Contains(problem, "not respond") || strings.Contains(problem, "login token") || strings.Contains(problem, "outage") {
 		return problem
 	}
 	return ""
@@ -128,7 +128,7 @@ func (p consoleTab) saveOutcome() string {
 func (p consoleTab) confirm(label string, plan ...string) {
 	p.t.Helper()
 	consoleAwait(p.t, func() string {
-		if p.eval("#confirm", `e?.textContent === "Try again" ? e.click() : e?.textContent`) != label {
+		if p.text("#confirm") != label {
 			return "the dialog doesn't offer " + label + ": " + p.text("#dialog")
 		}
 		return ""

@@ -407,7 +407,8 @@ func (c *consoleTest) editDuringSave() {
 	c.open("key", key)
 	c.fill("#value", "second")
 	c.holds("body", "window.release && (window.release(), true)")
-	c.shows("#notes", "while you were editing")
+	c.shows("#facts", "Version 2")
+	c.holds("#editor", `!e.innerText.includes("while you were editing")`) // the change is the user's own
 	c.shows("#value", "second")
 	c.click("#discard")
 	c.shows("#value", "first")
@@ -432,13 +433,7 @@ func (c *consoleTest) markupStaysText() {
 func (c *consoleTest) compaction() {
 	c.open("key", consoleKey)
 	compacted := c.cluster.put("app/flags/before-compaction", "on")
-	c.cluster.retry(func(ctx context.Context) (any, error) {
-		_, err := c.cluster.root.Compact(ctx, compacted)
-		if err != nil && strings.Contains(err.Error(), "has been compacted") { // by an earlier attempt
-			err = nil
-		}
-		return nil, err
-	})
+	c.compact(compacted)
 	c.cluster.awaitApplied(c.cluster.put(consoleKey, consoleValue(7))) // any member may serve the history
 	c.shows("#value", consoleValue(7))
 	c.click("#to-history")

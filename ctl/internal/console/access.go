@@ -114,6 +114,20 @@ func (a *access) mayChange(s span) error {
 	return a.mayRead(s)
 }
 
+// rights say what the user may do with the keys of a folder.
+type rights struct {
+	ReadAll    bool `json:"read_all"`
+	ChangeSome bool `json:"change_some"`
+	ChangeAll  bool `json:"change_all"`
+}
+
+// folderRights tells the page which actions to offer for the prefix q.Key.
+func folderRights(_ context.Context, c *session, q *request) (any, error) {
+	folder := under(q.Key)
+	readable := func(s span) bool { return len(c.read.within(s)) > 0 }
+	return rights{c.read.covers(folder), slices.ContainsFunc(c.write.within(folder), readable), c.mayChange(folder) == nil}, nil
+}
+
 // readable returns the parts of s that the user may read, or an error if there is none.
 func (a *access) readable(s span) (spans, error) {
 	parts := a.read.within(s)

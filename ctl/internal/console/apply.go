@@ -68,7 +68,7 @@ func (c *session) applyPreviewed(ctx context.Context, q *request, words planWord
 	case errors.As(err, &large) && large.Key == "":
 		return nil, failf(kindSteps, "Nothing was %s: %v. In several transactions, other clients can see a partial %s.", words.participle, err, words.noun)
 	case errors.As(err, &large):
-		return nil, failf(kindRefused, "Nothing was %s: %v. Make the value smaller, or raise the server's limit.", words.participle, err)
+		return nil, failf(kindRefused, "The server refused a value: %v. Make the value smaller, or raise the server's limit.", err)
 	case errors.As(err, new(*changeset.UnknownError)):
 		return nil, errUnknownOutcome
 	}

@@ -4,15 +4,18 @@ import (
 	"context"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/admin/status"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/internal/base/redial"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
@@ -20,6 +23,7 @@ import (
 // cluster holds the connections. It connects on demand, so the console outlasts any outage.
 type cluster struct {
 	lifetime context.Context
+	cmd      *cobra.Command
 	flags    *conn.ClientFlags
 	config   clientv3.Config
 	user     string // "" if unknown
@@ -34,6 +38,7 @@ type cluster struct {
 	monitor   *status.Monitor
 	overview  status.Overview
 	surveyed  time.Time
+	outdated  atomic.Bool // a request has met an alarm, which the last survey may lack
 }
 
 // session holds the client, the permissions and the timeout of an operation.
@@ -41,6 +46,8 @@ type session struct {
 	*clientv3.Client
 	*access
 	timeout time.Duration // of one request
+
+	commandLine func(command string, args ...string) string
 }
 
 const (
@@ -56,8 +63,14 @@ func newCluster(lifetime context.Context, cmd *cobra.Command, flags *conn.Client
 	config.DialOptions = append(config.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 20 * time.Second}))
 	config.DialOptions = append(config.DialOptions, grpc.WithUserAgent(userAgent))
 	config.MaxCallSendMsgSize = requestBytesMax // only the server's limit applies
-	return &cluster{lifetime: lifetime, flags: flags, config: config, user: conn.UserOf(config), outages: conn.NewOutageLog(log),
+	return &cluster{lifetime: lifetime, cmd: cmd, flags: flags, config: config, user: conn.UserOf(config), outages: conn.NewOutageLog(log),
 		turn: make(chan struct{}, 1), monitor: status.NewMonitor(cmd, flags, config)}
+}
+
+// commandLine returns a command for the user to paste. Without the console's connection flags, the command would act on
+// the default cluster.
+func (c *cluster) commandLine(command string, args ...string) string {
+	return safeguard.CommandLine(c.cmd, &c.flags.Flags, command, args, nil)
 }
 
 // open returns the connection and the user's permissions.
@@ -91,7 +104,7 @@ func (c *cluster) open(ctx context.Context) (*session, error) {
 			c.access = fresh
 		}
 	}
-	return &session{c.connection.Client, c.access, c.flags.Timeout}, nil
+	return &session{c.connection.Client, c.access, c.flags.Timeout, c.commandLine}, nil
 }
 
 // check returns the reason if the console can't read keys.
@@ -121,7 +134,7 @@ func (c *cluster) run(ctx context.Context, do call, q *request) (any, error) {
 func (c *cluster) survey(maxAge time.Duration) status.Overview {
 	c.surveying.Lock()
 	defer c.surveying.Unlock()
-	if time.Since(c.surveyed) > maxAge {
+	if c.outdated.Swap(false) || time.Since(c.surveyed) > maxAge {
 		c.overview = c.monitor.Survey(c.lifetime)
 		c.surveyed = time.Now()
 	}
@@ -143,13 +156,31 @@ func (c *session) getSpan(ctx context.Context, s span, options ...clientv3.OpOpt
 
 // pulse is the response to the page's poll.
 type pulse struct {
-	Revision int64   `json:"revision"`
-	Access   *access `json:"access"`
+	Revision  int64   `json:"revision"`
+	Access    *access `json:"access"`
+	Compacted bool    `json:"compacted"` // request.Revision, the oldest revision on the page, is no longer stored
 }
 
-func currentRevision(ctx context.Context, c *session, _ *request) (any, error) {
+func currentRevision(ctx context.Context, c *session, q *request) (any, error) {
 	revision, err := c.revision(ctx)
-	return pulse{revision, c.access}, err
+	if err != nil {
+		return nil, err
+	}
+	return pulse{revision, c.access, q.Revision > 0 && c.compacted(ctx, q.Key, q.Revision)}, nil
+}
+
+// compacted reports whether a revision is known to be compacted. A compaction doesn't change the store's revision, so only
+// a read can tell. The read uses k if possible, because no other key is known to be readable if the roles are hidden.
+func (c *session) compacted(ctx context.Context, k key, revision int64) bool {
+	if len(c.read) == 0 {
+		return false
+	}
+	if k == "" || c.mayRead(only(k)) != nil {
+		first, _ := c.read[0].wire()
+		k = key(first)
+	}
+	_, err := c.get(ctx, k, clientv3.WithRev(revision), clientv3.WithCountOnly(), clientv3.WithSerializable())
+	return is(err, rpctypes.ErrCompacted)
 }
 
 // revision succeeds only if a quorum confirms the revision.

@@ -82,6 +82,7 @@ type saved struct {
 	Conflict bool   `json:"conflict"` // the key changed after q.Seen, so nothing was written
 	Current  record `json:"current"`
 	Lines    []line `json:"lines,omitempty"` // from the current value to the user's, if they differ
+	Mine     value  `json:"mine"`            // the user's value as it is stored, by which the page recognizes a save whose response was lost
 }
 
 // valueToSave returns the request's value, or the reason why it can't be saved.
@@ -91,7 +92,7 @@ func (c *session) valueToSave(q *request) ([]byte, error) {
 		return nil, err
 	}
 	if bad := checkSyntax(q.Syntax, data); bad != nil {
-		return nil, failf(kindInvalid, "Not saved: %s. Correct the value, or turn the syntax check off.", bad.Text)
+		return nil, failf(kindInvalid, "The syntax check failed: %s. Correct the value, or turn the syntax check off.", bad.Text)
 	}
 	if q.Key == "" {
 		return nil, failf(kindInvalid, "The key is empty. Enter a key.")
@@ -111,7 +112,7 @@ func unformatted(stored value, edited []byte) ([]byte, error) {
 		return nil, err
 	}
 	if !json.Valid(original) || !json.Valid(edited) {
-		return nil, failf(kindInvalid, `Not saved: formatted text must be valid JSON. Correct the value, or discard the edit and select "As stored".`)
+		return nil, failf(kindInvalid, `Formatted text must be valid JSON. Correct the value, or discard the edit and select "As stored".`)
 	}
 	return []byte(unformatJSON(string(original), string(edited))), nil
 }
@@ -119,7 +120,7 @@ func unformatted(stored value, edited []byte) ([]byte, error) {
 // compareEdit compares a key's current state with the user's value. An equal value is no conflict: an earlier attempt
 // with an unknown outcome may have written it.
 func (c *session) compareEdit(q *request, current *mvccpb.KeyValue, data []byte) saved {
-	result := saved{Current: c.recordOf(q.Key, current)}
+	result := saved{Current: c.recordOf(q.Key, current), Mine: valueOf(data)}
 	if current == nil || !bytes.Equal(current.Value, data) {
 		mine := changeset.Change{New: &changeset.Entry{Value: string(data)}}
 		if current != nil {
@@ -176,9 +177,9 @@ func (c *session) savedWhenFull(ctx context.Context, k key, data []byte) (any, e
 		return nil, errUnknownOutcome
 	}
 	if current == nil || !bytes.Equal(current.Value, data) {
-		return nil, failf(kindRefused, "Not saved: the database is full (alarm NOSPACE). The Cluster view has the next step.")
+		return nil, rpctypes.ErrNoSpace
 	}
-	return saved{Current: c.recordOf(k, current)}, nil
+	return saved{Current: c.recordOf(k, current), Mine: valueOf(data)}, nil
 }
 
 // outcome is the number of keys that a change affected, or that a deletion would affect.

@@ -50,7 +50,7 @@ func TestSave(t *testing.T) {
 	if r := ask[saved](t, s, "save", fields{"key": "gone", "seen": seen, "value": mine}); !r.Conflict || stored(t, client, "gone") != "(absent)" {
 		t.Errorf("a deleted key: %+v", r)
 	}
-	wantFailure(t, s, "save", fields{"key": "new", "value": mine, "syntax": "json"}, kindInvalid, "Not saved")
+	wantFailure(t, s, "save", fields{"key": "new", "value": mine, "syntax": "json"}, kindInvalid, "The syntax check failed")
 	wantFailure(t, s, "save", fields{"key": "new", "value": value{`\q`, formEscaped}}, kindInvalid, "backslash")
 	wantFailure(t, s, "save", fields{"key": "new", "value": value{strings.Repeat("x", 3<<20), formText}}, kindRefused, "--max-request-bytes")
 	if got := stored(t, client, "new"); got != "(absent)" {

@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
-// failure is an error as the page shows it.
+// failure is an error as the page shows it. The text gives the cause, and the page adds what was not done. Only the texts
+// of kindConflict, kindSteps and kindUnknown state the outcome themselves.
 type failure struct {
 	Kind string `json:"kind"`
 	Text string `json:"text"`
@@ -26,6 +27,8 @@ func (f *failure) Error() string { return f.Text }
 const (
 	kindInvalid     = "invalid"     // the input is wrong
 	kindDenied      = "denied"      // the user or the console lacks the permission
+	kindLogin       = "login"       // the cluster rejects the console's credentials
+	kindAlarm       = "alarm"       // an alarm is active; nothing was written
 	kindRevision    = "revision"    // the revision is compacted, or in the future
 	kindConflict    = "conflict"    // keys changed after the user saw them; the text says what was written
 	kindSteps       = "steps"       // a rollback or an import needs several transactions; nothing was written
@@ -69,17 +72,19 @@ func failureOf(err error) *failure {
 		// A lagging member of etcd may not know a new token yet.
 		return failf(kindUnavailable, "A member did not accept the login token. If this persists, restart holdfast console with valid credentials.")
 	case errors.As(err, new(*conn.LoginError)), is(err, rpctypes.ErrUserEmpty), is(err, rpctypes.ErrAuthFailed):
-		return failf(kindDenied, "The cluster does not accept the console's login. Restart holdfast console with valid credentials.")
+		return failf(kindLogin, "The cluster does not accept the console's login. Restart holdfast console with valid credentials.")
 	case errors.As(err, new(*changeset.RevisionError)):
 		return failf(kindRevision, "R%v.", strings.TrimPrefix(err.Error(), "r"))
 	case is(err, rpctypes.ErrRequestTooLarge), tooLarge(err) && strings.Contains(err.Error(), "larger than max"):
-		return failf(kindRefused, "Not saved: the value exceeds the server's --max-request-bytes. Use a smaller value.")
+		return failf(kindRefused, "The value exceeds the server's --max-request-bytes. Use a smaller value.")
 	case is(err, rpctypes.ErrCompacted):
 		return failf(kindRevision, "This revision has been compacted. Choose a later revision.")
 	case is(err, rpctypes.ErrFutureRev):
 		return failf(kindRevision, "This revision does not exist yet. Choose an earlier revision.")
+	case is(err, rpctypes.ErrNoSpace):
+		return failf(kindAlarm, "The database is full (alarm NOSPACE). The Cluster view has the next step.")
 	case alarmed(err):
-		return failf(kindRefused, "An alarm is active (%v). The Cluster view has the next step.", err)
+		return failf(kindAlarm, "An alarm is active (%v). The Cluster view has the next step.", err)
 	case unanswered(err):
 		return errSilent
 	}

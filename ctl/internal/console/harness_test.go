@@ -35,12 +35,12 @@ func startMember(t testing.TB, configure ...func(*holdfast.Config)) (string, *cl
 func startConsole(t testing.TB, readOnly bool, endpoint string, args ...string) *server {
 	t.Helper()
 	var flags conn.ClientFlags
-	cmd := &cobra.Command{}
+	cmd := &cobra.Command{Use: "holdfast"}
 	flags.Bind(cmd)
 	must(t, cmd.ParseFlags(append(args, "--endpoints", endpoint, "--timeout", "1m")))
 	config, err := flags.Config(t.Context())
 	must(t, err)
-	s := newServer(newCluster(t.Context(), nil, &flags, config, io.Discard), testToken, readOnly)
+	s := newServer(newCluster(t.Context(), cmd, &flags, config, io.Discard), testToken, readOnly)
 	t.Cleanup(s.cluster.close)
 	return s
 }

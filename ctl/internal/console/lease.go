@@ -63,6 +63,9 @@ func setTTL(ctx context.Context, c *session, q *request) (any, error) {
 	if err == nil && r.Succeeded {
 		return expiry{granted.TTL, r.Header.Revision}, nil
 	}
+	if is(err, rpctypes.ErrNoSpace) {
+		return c.expiryWhenFull(ctx, q, granted)
+	}
 	if err == errUnknownOutcome || alarmed(err) { // the key may have the lease, and a revocation would delete the key
 		return nil, err
 	}
@@ -73,6 +76,18 @@ func setTTL(ctx context.Context, c *session, q *request) (any, error) {
 		return nil, err
 	}
 	return nil, failf(kindConflict, "This attempt changed nothing: %s changed after revision %d.", q.Key, q.Seen)
+}
+
+// expiryWhenFull is savedWhenFull for setTTL.
+func (c *session) expiryWhenFull(ctx context.Context, q *request, granted *clientv3.LeaseGrantResponse) (any, error) {
+	current, err := c.readKey(ctx, q.Key, 0)
+	if err != nil {
+		return nil, errUnknownOutcome
+	}
+	if current.GetModRevision() <= q.Seen || current.Lease != int64(granted.ID) {
+		return nil, rpctypes.ErrNoSpace
+	}
+	return expiry{granted.TTL, current.ModRevision}, nil
 }
 
 // grant returns no lease for a TTL of 0.
@@ -107,7 +122,7 @@ func (c *session) readRevocation(ctx context.Context, id int64) (*revocation, er
 	defer cancel()
 	r, err := clientv3.RetryLeaseClient(c.Client).LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: id, Keys: true}, grpc.MaxCallRecvMsgSize(nameBytesMax))
 	if tooLarge(err) {
-		return nil, failf(kindRefused, "The lease has too many keys to list. Use holdfast lease revoke %s.", leaseText(id))
+		return nil, failf(kindRefused, "The lease has too many keys to list. Run: %s", c.commandLine("lease revoke", leaseText(id)))
 	} else if err != nil {
 		return nil, err
 	}

@@ -37,10 +37,19 @@ func TestAppliedWriteIsNotReportedAsFailed(t *testing.T) {
 	wantFailure(t, reset, "delete", fields{"key": "k", "seen": put(t, client, "k", "")}, kindUnknown, "may or may not")
 
 	// etcd applies the write that exceeds the quota, and refuses later writes, with the same error.
-	wantFailure(t, startFailingConsole(t, endpoint, false, rpctypes.ErrGRPCNoSpace), "save", q, kindRefused, "Not saved: the database is full")
+	wantFailure(t, startFailingConsole(t, endpoint, false, rpctypes.ErrGRPCNoSpace), "save", q, kindAlarm, "The database is full")
 	r := ask[saved](t, startFailingConsole(t, endpoint, true, rpctypes.ErrGRPCNoSpace), "save", q)
 	if r.Conflict || r.Current.Value.Text != "mine" || stored(t, client, "k") != "mine" {
 		t.Errorf("the write that exceeds the quota: %+v", r)
+	}
+}
+
+func TestTTLThatExceedsTheQuota(t *testing.T) {
+	endpoint, client := startMember(t)
+	q := fields{"key": "k", "seen": put(t, client, "k", "v"), "ttl": 900}
+	wantFailure(t, startFailingConsole(t, endpoint, false, rpctypes.ErrGRPCNoSpace), "set-ttl", q, kindAlarm, "The database is full")
+	if set := ask[expiry](t, startFailingConsole(t, endpoint, true, rpctypes.ErrGRPCNoSpace), "set-ttl", q); set.Granted != 900 {
+		t.Errorf("the applied write is reported as %+v", set)
 	}
 }
 

@@ -29,6 +29,7 @@ type call func(ctx context.Context, c *session, q *request) (any, error)
 // reads are the operations that change nothing.
 var reads = map[string]call{
 	"revision":      currentRevision,
+	"rights":        folderRights,
 	"list":          listFolder,
 	"glance":        glance,
 	"recent":        recent,
@@ -105,7 +106,8 @@ func newServer(c *cluster, token string, readOnly bool) *server {
 	s := &server{cluster: c, token: token, readOnly: readOnly}
 	s.routes.HandleFunc("GET /{file...}", serveFile)
 	s.handle("about", func(context.Context, *request) (any, error) {
-		return map[string]any{"read_only": readOnly, "endpoints": c.config.Endpoints, "user": c.user, "silence": c.silence().Text}, nil
+		commands := map[string]string{"put": c.commandLine("put", "greeting", "hello"), "compact": c.commandLine("compaction --keep 0")}
+		return map[string]any{"read_only": readOnly, "endpoints": c.config.Endpoints, "user": c.user, "silence": c.silence().Text, "commands": commands}, nil
 	})
 	s.handle("cluster", func(context.Context, *request) (any, error) { return c.survey(overviewMaxAge), nil })
 	s.handle("health", func(context.Context, *request) (any, error) { return c.survey(healthMaxAge), nil })
@@ -148,6 +150,9 @@ func (s *server) handle(name string, do func(context.Context, *request) (any, er
 			failed := failureOf(err)
 			if failed == errSilent {
 				failed = s.cluster.silence()
+			}
+			if failed.Kind == kindAlarm {
+				s.cluster.outdated.Store(true)
 			}
 			result = map[string]*failure{"failure": failed}
 		}

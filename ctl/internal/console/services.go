@@ -56,7 +56,8 @@ type lease struct {
 	Remaining int64       `json:"remaining"` // seconds; negative if the lease has expired
 	Granted   int64       `json:"granted"`   // seconds
 	Keys      []leasedKey `json:"keys"`
-	More      bool        `json:"more"` // the lease has further keys
+	More      bool        `json:"more"`      // the lease has further keys
+	Protected bool        `json:"protected"` // the user may not change one of the keys, and so may not revoke the lease
 	id        int64
 	locks     []key // in which the lease took part a moment ago
 }
@@ -104,6 +105,10 @@ func services(ctx context.Context, c *session, q *request) (any, error) {
 	err = v.addContenders(ctx, c)
 	v.Leases = slices.DeleteFunc(v.Leases, func(l *lease) bool { return l.Remaining < 0 })
 	keysFirst(v.Leases)
+	for _, l := range v.Leases {
+		forbidden := func(k leasedKey) bool { return c.mayChange(only(k.Key)) != nil }
+		l.Protected = slices.ContainsFunc(l.Keys, forbidden) || l.More && len(c.write) == 0
+	}
 	if slices.ContainsFunc(v.Leases, func(l *lease) bool { return l.More }) {
 		v.Notes = append(v.Notes, "Partial: a lease has more keys than are shown. Enter a longer prefix to see others.")
 	}

@@ -187,5 +187,5 @@ func TestRestrictedUser(t *testing.T) {
 	if now := ask[struct{ Revision int64 }](t, s, "revision", nil); now.Revision != before+2 {
 		t.Errorf("a user without permissions sees revision %d, want %d", now.Revision, before+2)
 	}
-	wantFailure(t, startConsole(t, false, endpoint), "list", nil, kindDenied, "login")
+	wantFailure(t, startConsole(t, false, endpoint), "list", nil, kindLogin, "login")
 }

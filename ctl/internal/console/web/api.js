@@ -2,6 +2,7 @@
 
 /**
  * @typedef {{restricted: boolean, hidden: boolean, read: string[], write: string[]}} Access
+ * @typedef {{read_all?: boolean, change_some?: boolean, change_all?: boolean}} Rights
  * @typedef {{key: string, folder?: boolean, count?: number, modified?: number, value?: string}} Entry
  * @typedef {{entries: Entry[], next?: string, revision: number, searched?: number}} Listing
  * @typedef {{text: string, form: string}} Value
@@ -17,11 +18,11 @@
  * @typedef {{kind: string, count: number, changes: Change[], names: string[]}} Group
  * @typedef {{groups: Group[], count: number, revision: number}} Comparison
  * @typedef {Comparison & {leased: number, leased_keys?: string, expiring?: string}} Preview
- * @typedef {{conflict: boolean, current: KeyRecord, lines?: Line[]}} Saved
+ * @typedef {{conflict: boolean, current: KeyRecord, lines?: Line[], mine: Value}} Saved
  * @typedef {{count: number, revision: number, sample?: string[]}} Outcome
  * @typedef {{key: string, value: string, created: number, lease: string, owner: string, host: string, started?: string,
  *   address?: string}} LeasedKey
- * @typedef {{id: string, remaining: number, granted: number, keys: LeasedKey[], more: boolean}} Lease
+ * @typedef {{id: string, remaining: number, granted: number, keys: LeasedKey[], more: boolean, protected: boolean}} Lease
  * @typedef {{exists: boolean, count: number, keys: string[], locks: LeasedKey[], digest: string}} Revocation
  * @typedef {{name: string, kind: string, queue: LeasedKey[], count: number, note: string}} Lock
  * @typedef {{count: number, median_seconds: number, p99_seconds: number}} Latency
@@ -54,8 +55,9 @@
 
 /**
  * @typedef {{
- *   about: {read_only: boolean, endpoints: string[], user: string, silence: string},
- *   revision: {revision: number, access: Access},
+ *   about: {read_only: boolean, endpoints: string[], user: string, silence: string, commands: {put: string, compact: string}},
+ *   revision: {revision: number, access: Access, compacted: boolean},
+ *   rights: Rights,
  *   list: Listing,
  *   glance: Listing,
  *   recent: {changes: RecentChange[], revision: number, partial: boolean},
@@ -107,6 +109,9 @@ export function failureOf(error) {
   throw error;
 }
 
+/** The operations that change keys, as in server.go. */
+const writes = ["save", "delete", "delete-prefix", "set-ttl", "revoke", "rollback", "import"];
+
 /**
  * @template {keyof Responses} T
  * @param {T} operation
@@ -120,7 +125,9 @@ export async function call(operation, request = {}, signal) {
     response = await fetch("api/" + operation, {method: "POST", body: JSON.stringify(request), signal});
     result = response.ok ? await response.json() : await response.text();
   } catch {
-    throw new Failure("unavailable", "The console's process does not respond. If it has exited, run holdfast console and open the new URL.");
+    const next = "If the process has exited, run holdfast console and open the new URL.";
+    if (writes.includes(operation)) throw new Failure("unknown", `The console's process did not respond, so the change may or may not have been applied. ${next}`);
+    throw new Failure("unavailable", `The console's process does not respond. ${next}`);
   }
   if (signal?.aborted) throw new Failure("unavailable", "The request was canceled.");
   if (!response.ok) throw new Failure("unavailable", result);

@@ -1,7 +1,7 @@
 // The view of clients, busy keys, and slow and failed requests. The figures are those of "holdfast top".
 
 import {call} from "./api.js";
-import {banner, byId, bytes, count, duration, h, inputById, plural, update} from "./dom.js";
+import {banner, byId, bytes, count, h, inputById, plural, roughDuration, update} from "./dom.js";
 import {every, Task} from "./live.js";
 import {Table} from "./table.js";
 
@@ -73,7 +73,7 @@ function requestTable(kind, columns) {
     columns: [
       {head: "Client", value: r => nameOf(r.client)},
       ...columns,
-      {head: "Age", value: r => r.age_ns, cell: r => [duration(r.age_ns / 1e9)]},
+      {head: "Age", value: r => r.age_ns, cell: r => [roughDuration(r.age_ns / 1e9)]},
       {head: "Member", value: r => r.member},
       {head: "Method", value: r => r.method},
       {head: "Key", value: r => r.key, cell: r => [keyView(r)]},

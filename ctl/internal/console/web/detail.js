@@ -1,14 +1,16 @@
 // The panel of the selected key or folder.
 
 import {call} from "./api.js";
-import {askForKey, confirmDeleteFolder, confirmRevoke, confirmRollback} from "./dialogs.js";
-import {changesView, countsView, diffView, kindBadge} from "./diff.js";
-import {banner, byId, bytes, duration, exactDuration, h, plural, table, update} from "./dom.js";
+import {askForKey, confirmRevoke, confirmRollback} from "./dialogs.js";
+import {diffView, kindBadge} from "./diff.js";
+import {banner, byId, bytes, duration, h, roughDuration, update} from "./dom.js";
 import {Editor} from "./editor.js";
-import {every, live, storeStamp, Task} from "./live.js";
-import {recentView} from "./recent.js";
+import {folderView} from "./folder.js";
+import {every, live, Task, viewStamp} from "./live.js";
 import {foldersOf, link, route} from "./route.js";
 import {confirmImport, offerExport} from "./transfer.js";
+
+/** @import {Rights} from "./api.js" */
 
 const panel = byId("detail");
 
@@ -24,29 +26,60 @@ export function showDetail() {
   const {key, folder, revision, history} = route();
   const focused = panel.contains(document.activeElement), focusedId = document.activeElement?.id;
   hideDetail();
-  panel.replaceChildren(title(key, folder, revision));
+  const actions = h("span", {class: "bar push"});
+  panel.replaceChildren(h("div", {class: "bar"}, title(key, folder), actions));
   if (revision) panel.append(banner("warn", `As of revision ${revision}. `, h("a", {href: link({revision: 0})}, "Return to the current revision")));
-  if (folder) showFolder(key, revision);
-  else showKey(key, revision, history);
+  const contents = folder ? folderView(key, revision) : undefined;
+  if (contents) {
+    panel.append(...contents.elements);
+    tasks.push(...contents.tasks);
+  } else showKey(key, revision, history);
+  showOffers(folder ? key : foldersOf(key).at(-1) ?? "", rights => {
+    update(actions, ...actionsView(key, folder, revision, rights));
+    contents?.offer(rights);
+  });
   if (focused) (focusedId && document.getElementById(focusedId) || byId("title")).focus();
+}
+
+/**
+ * Offers no action at first, and then only the actions that the console and the user's roles permit in a folder.
+ * @param {string} folder
+ * @param {(rights: Rights) => void} offer
+ */
+function showOffers(folder, offer) {
+  offer({});
+  const task = new Task(async signal => {
+    const rights = await call("rights", {key: folder}, signal);
+    offer(live.readOnly ? {read_all: rights.read_all} : rights);
+  }, () => {}, viewStamp);
+  tasks.push(task);
+  task.start();
+}
+
+/**
+ * @param {string} key
+ * @param {boolean} folder
+ */
+function title(key, folder) {
+  const parents = foldersOf(key).filter(parent => !folder || parent !== key);
+  return h("h2", {id: "title", class: key && "key", tabindex: -1},
+    ...parents.map((parent, i) => h("a", {href: link({key: parent, folder: true})}, parent.slice(parents[i - 1]?.length))),
+    key.slice(parents.at(-1)?.length) || !key && "All keys");
 }
 
 /**
  * @param {string} key
  * @param {boolean} folder
  * @param {number} revision
+ * @param {Rights} rights
  */
-function title(key, folder, revision) {
-  const parents = foldersOf(key).filter(parent => !folder || parent !== key);
-  return h("div", {class: "bar"},
-    h("h2", {id: "title", class: key && "key", tabindex: -1},
-      ...parents.map((parent, i) => h("a", {href: link({key: parent, folder: true})}, parent.slice(parents[i - 1]?.length))),
-      key.slice(parents.at(-1)?.length) || !key && "All keys"),
-    h("span", {class: "bar push"},
-      key && h("a", {class: "hint", href: link({key: "", folder: true})}, "All keys"),
-      folder && h("button", {id: "export", onclick: () => offerExport(key, revision)}, "Export…"),
-      folder && !revision && !live.readOnly && h("button", {id: "import", onclick: () => confirmImport(key)}, "Import…"),
-      !live.readOnly && h("button", {id: "new-key", onclick: () => askForKey(foldersOf(key).at(-1) ?? "")}, "New key…")));
+function actionsView(key, folder, revision, rights) {
+  return [
+    key && h("a", {class: "hint", href: link({key: "", folder: true})}, "All keys"),
+    folder && rights.read_all && h("button", {id: "export", onclick: () => offerExport(key, revision)}, "Export…"),
+    folder && !revision && rights.change_some && h("button", {id: "import", onclick: () => confirmImport(key)}, "Import…"),
+    rights.change_some && h("button", {id: "new-key", onclick: () => askForKey(foldersOf(key).at(-1) ?? "")}, "New key…"),
+  ];
 }
 
 /**
@@ -62,12 +95,14 @@ function showKey(key, revision, history) {
   const task = new Task(async signal => {
     const first = !record;
     record = await call("get", {key, revision}, signal);
+    task.oldest = revision;
     update(facts, h("p", {class: "hint"}, factsOf(record, revision)));
     editor?.show(record);
     if (first) events?.task.start();
     if (first && !revision) expiry.task.start();
   }, failure => {
     if (!record || failure.kind !== "unavailable") update(facts, banner("bad", failure.message));
+    if (editor && failure.kind === "revision") editor.element.hidden = true;
   });
   const events = history ? historyView(key, revision, () => record) : undefined;
   const expiry = expiryView(() => record);
@@ -97,7 +132,7 @@ function expiryView(record) {
     const {lease, writable} = record() ?? {};
     if (!lease) return update(element);
     const {remaining, granted} = await call("lease", {lease}, signal);
-    update(element, h("span", {class: "hint"}, remaining < 0 ? "The lease has expired." : `TTL ${duration(granted)}: expires in ${exactDuration(remaining)}, unless the lease is renewed.`),
+    update(element, h("span", {class: "hint"}, remaining < 0 ? "The lease has expired." : `TTL ${duration(granted)}: expires in ${roughDuration(remaining)}, unless the lease is renewed.`),
       writable && !live.readOnly && h("button", {id: "revoke", class: "danger more", onclick: () => confirmRevoke(lease)}, "Revoke the lease…"));
   }, () => {}, () => record()?.lease ? eachSecond() : "no lease");
   return {element, task};
@@ -118,6 +153,7 @@ function historyView(key, revision, record) {
     const {events, older, compacted} = await call("history", {key, revision: pages.at(-1)}, signal);
     const changeable = !live.readOnly && record()?.writable;
     loaded = true;
+    task.oldest = older || (events.at(-1)?.readable ?? compacted);
     update(element,
       pages.length > 1 && h("div", {}, h("button", {id: "newer", onclick: () => (pages.pop(), task.start())}, "Newer changes")),
       ...events.map((event, i) => eventView(event, !i && !pages.at(-1), Boolean(changeable))),
@@ -126,7 +162,7 @@ function historyView(key, revision, record) {
       !events.length && !compacted && h("p", {class: "empty"}, "The key has no history."));
   }, failure => {
     if (!loaded || failure.kind !== "unavailable") update(element, banner("bad", failure.message));
-  }, () => revision ? "" : String(record()?.modified || storeStamp()));
+  }, () => `${revision || record()?.modified || live.revision} ${viewStamp()} ${record()?.writable}`);
   return {element, task};
 }
 
@@ -143,77 +179,4 @@ function eventView(event, current, changeable) {
         current ? h("span", {class: "hint"}, "current") : h("a", {href: link({revision: event.readable, history: false})}, "View"),
         !current && changeable && h("button", {"aria-label": `Roll back to revision ${event.revision}`, onclick: () => confirmRollback(event.key, false, event.readable, event.revision)}, "Roll back…"))),
     diffView(lines.length || event.kind !== "change" ? lines : [{op: "\\", parts: ["the same value was written again"]}]));
-}
-
-/**
- * @param {string} key
- * @param {number} revision
- */
-function showFolder(key, revision) {
-  const since = h("input", {id: "since", inputmode: "numeric", pattern: "0*[1-9][0-9]{0,14}", title: "A revision: 1 or more", required: true, autocomplete: "off"});
-  const changes = h("div", {id: "changes", class: "stack"}), rights = h("div", {id: "rights", class: "stack"});
-  const form = h("form", {class: "bar"}, h("label", {for: "since"}, "Changes since revision"), since, h("button", {id: "compare"}, "Compare"),
-    key && !revision && !live.readOnly && h("button", {id: "delete-folder", type: "button", class: "danger push", onclick: () => confirmDeleteFolder(key)}, "Delete the folder…"));
-  let from = 0;
-  // A comparison reads the whole folder twice, so it runs on request only.
-  const compare = new Task(async signal => {
-    const result = await call("diff", {key, prefix: true, since: from}, signal), to = from;
-    update(changes, h("div", {class: "bar"},
-      h("h3", {}, ...result.count ? countsView(result, false) : ["No key changed"], ` between revisions ${from} and ${result.revision}`),
-      result.count > 0 && !live.readOnly && h("button", {id: "roll-back", class: "push", onclick: () => confirmRollback(key, true, to)}, `Roll back to revision ${from}…`)),
-    ...changesView(result, false));
-  }, failure => update(changes, banner("bad", failure.message)), () => "");
-  let loaded = false;
-  const glance = new Task(async signal => {
-    const listing = await call("glance", {key, revision}, signal);
-    loaded = true;
-    update(changes, ...glanceView(key, listing));
-  }, failure => {
-    if (!loaded || failure.kind !== "unavailable") update(changes, banner("bad", failure.message));
-  });
-  form.onsubmit = event => {
-    event.preventDefault();
-    from = Number(since.value);
-    update(changes, h("p", {class: "empty"}, "Comparing…"));
-    glance.stop();
-    compare.start();
-  };
-  if (revision) since.value = String(revision);
-  const permissions = new Task(async () => update(rights, ...rightsView()), () => {});
-  const recent = key || revision ? undefined : recentView();
-  panel.append(...key ? [form, changes] : [rights, ...recent ? [recent.element, h("h3", {}, "Keys")] : [], form, changes, shortcuts()]);
-  tasks.push(compare, glance, permissions, ...recent ? [recent.task] : []);
-  recent?.task.start();
-  glance.start();
-  permissions.start();
-}
-
-/**
- * @param {string} folder
- * @param {import("./api.js").Listing} listing
- */
-function glanceView(folder, {entries, next}) {
-  if (!entries.length) return [h("p", {class: "empty"}, "No keys.")];
-  return [
-    table(["Key", "Value", "Revision"], entries.map(entry => ({id: entry.key, cells: [
-      [h("a", {class: "key", href: link({key: entry.key, folder: false, history: false})}, entry.key.slice(folder.length) || entry.key)],
-      [h("code", {class: "excerpt"}, entry.value)],
-      [String(entry.modified)],
-    ]}))),
-    next && h("p", {class: "hint"}, `The first ${plural(entries.length, "key")}. The tree lists all of them.`),
-  ];
-}
-
-function rightsView() {
-  const access = live.access, list = (/** @type {string[]} */ spans) => spans.length ? h("code", {}, spans.join(", ")) : "no key";
-  return [
-    access?.restricted && !access.hidden && banner("note", "This user may read ", list(access.read), ", and may change ", list(access.write), "."),
-    live.readOnly && banner("note", "The console was started with --read-only, and refuses all changes."),
-  ];
-}
-
-function shortcuts() {
-  const list = {"search": ["/"], "move in the tree": ["↑", "↓", "←", "→"], "open": ["Enter"], "review and save": ["Ctrl", "S"]};
-  return h("p", {class: "shortcuts hint"}, ...Object.entries(list).map(([meaning, keys]) =>
-    h("span", {}, ...keys.flatMap(name => [h("kbd", {}, name), " "]), meaning)));
 }

@@ -2,8 +2,9 @@
 
 import {call, Failure, failureOf} from "./api.js";
 import {changesView, countsView, diffView, namesView} from "./diff.js";
-import {banner, byId, duration, h, plural, toast, update} from "./dom.js";
+import {banner, byId, duration, h, plural, toast} from "./dom.js";
 import {reloadAll} from "./live.js";
+import {failureText, Problem} from "./problem.js";
 import {go} from "./route.js";
 
 const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
@@ -20,11 +21,12 @@ const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
 /**
  * Opens a dialog, and returns a function that plans again.
  * @param {string} title
+ * @param {string} undone says after a failure what was not done
  * @param {(signal: AbortSignal) => Promise<Proposal>} plan
  * @param {HTMLElement} [options] shown below the plan, or above it if the element has the class "options"
  */
-export function propose(title, plan, options) {
-  const body = h("div", {class: "stack"}), problem = h("div", {role: "alert"});
+export function propose(title, undone, plan, options) {
+  const body = new Problem(h("div", {class: "stack"})), problem = new Problem(h("div", {id: "outcome", role: "alert"}));
   const cancel = h("button", {id: "cancel", autofocus: true, onclick: () => dialog.close()}, "Cancel");
   const confirm = h("button", {id: "confirm", class: "primary danger"});
   let planning = new AbortController(), applying = false;
@@ -40,18 +42,17 @@ export function propose(title, plan, options) {
     planning.abort();
     const {signal} = planning = new AbortController();
     offer(undefined, show);
-    update(body, h("p", {class: "empty"}, "Reading the keys…"));
+    body.replace(h("p", {class: "empty"}, "Reading the keys…"));
     try {
       const proposal = await plan(signal);
       if (signal.aborted) return;
-      update(body, ...proposal.body);
+      body.replace(...proposal.body);
       confirm.classList.toggle("danger", !proposal.harmless);
       offer(proposal.action, () => apply(proposal, false));
     } catch (error) {
       const failure = failureOf(error);
       if (signal.aborted) return;
-      update(body, banner("bad", failure.message));
-      offer(failure.kind === "unavailable" ? "Try again" : undefined, show);
+      body.show("The preview failed.", failure, show);
     }
   }
 
@@ -59,14 +60,15 @@ export function propose(title, plan, options) {
   async function apply(proposal, steps) {
     applying = cancel.disabled = true;
     if (options) options.inert = true; // an offer of steps must belong to the plan on the screen
-    update(problem, banner("note", "Applying…"));
+    problem.replace(banner("note", "Applying…"));
     try {
       toast(await proposal.apply(steps));
-      if (dialog.contains(body)) dialog.close();
+      if (dialog.contains(body.element)) dialog.close();
     } catch (error) {
-      const failure = failureOf(error);
-      update(problem, banner("bad", failure.message, failure.kind === "conflict" && " The plan above is new; review it."));
-      if (!dialog.open) toast(failure.message);
+      const failure = failureOf(error), text = failureText(undone, failure);
+      if (failure.kind === "conflict") failure.message += " The plan above is new; review it.";
+      problem.show(undone, failure);
+      if (!dialog.open || !dialog.contains(body.element)) toast(text);
       cancel.disabled = false;
       if (failure.kind === "steps") offer(proposal.inSteps, () => apply(proposal, true));
       if (failure.kind === "conflict") show();
@@ -77,10 +79,15 @@ export function propose(title, plan, options) {
   }
 
   dialog.replaceChildren(h("div", {class: "stack"}, h("h2", {id: "dialog-title"}, title),
-    ...options?.classList.contains("options") ? [options, body] : [body, options],
-    h("div", {class: "bar actions"}, problem, cancel, confirm)));
-  options?.addEventListener("input", () => applying || update(problem)); // the error concerned other options
-  dialog.onclose = () => dialog.open || planning.abort();
+    ...options?.classList.contains("options") ? [options, body.element] : [body.element, options],
+    h("div", {class: "bar actions"}, problem.element, cancel, confirm)));
+  options?.addEventListener("input", () => applying || problem.replace()); // the error concerned other options
+  dialog.onclose = () => {
+    if (dialog.open) return;
+    planning.abort();
+    body.replace();
+    problem.replace();
+  };
   dialog.showModal();
   show();
   return show;
@@ -106,7 +113,21 @@ export function previewView(plan, noun) {
  */
 export function actionOf(plan, verb) {
   const deleted = plan.groups.find(group => group.kind === "delete")?.count;
-  return plan.count ? `${verb} ${plural(plan.count, "key")}${deleted ? `, deleting ${deleted.toLocaleString("en")}` : ""}` : undefined;
+  if (!plan.count) return undefined;
+  if (deleted === plan.count) return `Delete ${plural(deleted, "key")}`;
+  return `${verb} ${plural(plan.count, "key")}${deleted ? `, deleting ${deleted.toLocaleString("en")}` : ""}`;
+}
+
+/**
+ * Returns the confirmation of a rollback or an import, which counts each kind of change.
+ * @param {import("./api.js").Preview} plan
+ * @param {import("./api.js").Outcome & {overwritten?: string}} outcome
+ * @param {string} noun
+ */
+export function confirmationOf(plan, {count, revision, overwritten}, noun) {
+  if (!count) return `The ${noun} is already in effect.`;
+  const counts = h("span", {}, ...countsView(plan, false)).textContent;
+  return `The ${noun} is done: ${counts} at revision ${revision}.${overwritten ? ` Another client has already changed ${overwritten} again.` : ""}`;
 }
 
 /**
@@ -114,7 +135,7 @@ export function actionOf(plan, verb) {
  * @param {() => void} done
  */
 export function confirmDeleteKey(key, done) {
-  propose(`Delete ${key}`, async signal => {
+  propose(`Delete ${key}`, "Not deleted.", async signal => {
     const record = await call("get", {key}, signal);
     return {
       body: [h("p", {}, record.modified ? `The key was last changed at revision ${record.modified}. Its history remains until the next compaction.` : "The key does not exist.")],
@@ -130,7 +151,7 @@ export function confirmDeleteKey(key, done) {
 
 /** @param {string} key */
 export function confirmDeleteFolder(key) {
-  propose(`Delete the folder ${key}`, async signal => {
+  propose(`Delete the folder ${key}`, "Not deleted.", async signal => {
     const {count, revision, sample = []} = await call("plan-delete", {key}, signal);
     return {
       body: [
@@ -139,7 +160,10 @@ export function confirmDeleteFolder(key) {
         ...namesView(sample, count),
       ],
       action: count ? `Delete ${plural(count, "key")}` : undefined,
-      apply: async () => `Deleted ${plural((await call("delete-prefix", {key, seen: revision})).count, "key")}.`,
+      apply: async () => {
+        const outcome = await call("delete-prefix", {key, seen: revision});
+        return outcome.count ? `Deleted ${plural(outcome.count, "key")}.` : "The keys were already deleted.";
+      },
     };
   });
 }
@@ -153,7 +177,7 @@ export function confirmDeleteFolder(key) {
 export function confirmRollback(key, prefix, revision, written = revision) {
   const leased = h("input", {id: "with-leases", type: "checkbox"});
   const option = h("label", {hidden: true}, leased, " Include keys with leases. A key keeps its current lease; a deleted key returns without one.");
-  leased.onchange = propose(`Roll back ${key || "all keys"} to ${written === revision ? "" : "its value from "}revision ${written}`, async signal => {
+  leased.onchange = propose(`Roll back ${key || "all keys"} to ${written === revision ? "" : "its value from "}revision ${written}`, "Not rolled back.", async signal => {
     const request = {key, prefix, revision, leased: leased.checked};
     const plan = await call("plan-rollback", request, signal);
     option.hidden &&= !plan.leased;
@@ -167,8 +191,7 @@ export function confirmRollback(key, prefix, revision, written = revision) {
       apply: async steps => {
         const outcome = await call("rollback", {...request, seen: plan.revision, steps});
         go({revision: 0});
-        const overwritten = outcome.overwritten ? ` Another client has already changed ${outcome.overwritten} again.` : "";
-        return outcome.count ? `Rolled back ${plural(outcome.count, "key")} at revision ${outcome.revision}.${overwritten}` : "The rollback is already in effect.";
+        return confirmationOf(plan, outcome, "rollback");
       },
     };
   }, option);
@@ -181,7 +204,7 @@ export function confirmTTL(key) {
     ...Object.entries({seconds: 1, minutes: 60, hours: 3600, days: 86400}).map(([name, seconds]) => h("option", {value: seconds, selected: name === "hours"}, name)));
   const never = h("input", {id: "no-ttl", type: "checkbox"}), removal = h("label", {hidden: true}, never, " Remove the TTL, and keep the key");
   const options = h("div", {class: "stack"}, h("label", {class: "bar"}, "Delete the key after", amount, unit), removal);
-  never.onchange = propose(`Set the TTL of ${key}`, async signal => {
+  never.onchange = propose(`Set the TTL of ${key}`, "The TTL was not changed.", async signal => {
     const {modified, lease} = await call("get", {key}, signal);
     removal.hidden = !lease;
     amount.disabled = unit.disabled = never.checked &&= Boolean(lease);
@@ -215,14 +238,16 @@ export function confirmTTL(key) {
 
 /** @param {string} lease */
 export function confirmRevoke(lease) {
-  propose(`Revoke the lease ${lease}`, async signal => {
+  propose(`Revoke the lease ${lease}`, "Not revoked.", async signal => {
     const {exists, count, keys, locks, digest} = await call("plan-revoke", {lease}, signal);
     return {
       body: !exists ? [h("p", {}, "The lease has already expired, or was revoked.")] : [
         count ? h("p", {}, "Revoking the lease ", h("b", {class: "bad"}, `deletes ${plural(count, "key")}`), ":") : h("p", {}, "The lease has no keys."),
         ...namesView(keys, count),
         ...locks.map(k => h("p", {}, h("code", {}, k.key), " belongs to a lock or an election", k.owner && `, for ${k.owner}`, ".")),
-        banner("warn", "Revoking doesn't stop the lease's owner. A lock's holder may still be running when the next waiter gets the lock. Stop the holder first."),
+        banner("warn", "Revoking doesn't stop the lease's owner. ",
+          count > locks.length && "A running holdfast register writes its key again at once, with a new lease. ",
+          "A lock's holder may still be running when the next waiter gets the lock. Stop the owner first."),
       ],
       action: !exists ? undefined : count ? `Revoke, deleting ${plural(count, "key")}` : "Revoke the lease",
       apply: async () => {

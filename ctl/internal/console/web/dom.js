@@ -89,18 +89,26 @@ export function bytes(n) {
 /** Formats a count or a rate. Only a number below 10 keeps a fraction. */
 export const count = new Intl.NumberFormat("en", {maximumFractionDigits: 0, maximumSignificantDigits: 2, roundingPriority: "morePrecision"}).format;
 
-/** @param {number} seconds */
+/** @type {[name: string, seconds: number][]} */
+const timeUnits = [["d", 86400], ["h", 3600], ["min", 60], ["s", 1]];
+
+/**
+ * Formats a time to the second, as in "2 h 30 min". The first unit is the largest that fits twice.
+ * @param {number} seconds
+ */
 export function duration(seconds) {
-  if (seconds < 120) return `${Math.floor(seconds)} s`;
-  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+  const units = timeUnits.filter(([, size]) => seconds >= 2 * size || size === 1);
+  const amounts = units.map(([, size], i) => Math.floor((i ? seconds % units[i - 1][1] : seconds) / size));
+  return units.flatMap(([name], i) => amounts[i] || !i ? `${amounts[i]} ${name}` : []).join(" ");
 }
 
 /**
- * Adds the minutes to hours, so that a new TTL of 3 h doesn't read as 2 h a second later.
+ * Formats a running time, such as an age. A longer time omits the units that would only flicker.
  * @param {number} seconds
  */
-export function exactDuration(seconds) {
-  return seconds < 7200 ? duration(seconds) : `${duration(seconds)} ${Math.floor(seconds / 60) % 60} min`;
+export function roughDuration(seconds) {
+  const step = seconds >= 2 * 86400 ? 3600 : seconds >= 120 ? 60 : 1;
+  return duration(seconds - seconds % step);
 }
 
 /**

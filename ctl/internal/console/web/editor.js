@@ -5,16 +5,15 @@ import {CodeField} from "./code.js";
 import {confirmDeleteKey, confirmRollback, confirmSave, confirmTTL} from "./dialogs.js";
 import {diffView} from "./diff.js";
 import {banner, h, toast, update} from "./dom.js";
+import {attempts, discard, drafts, settle} from "./drafts.js";
 import {live, reloadAll} from "./live.js";
 import {ObjectTree} from "./object.js";
+import {failureText, Problem} from "./problem.js";
 
 /** @typedef {import("./api.js").KeyRecord} KeyRecord */
+/** @typedef {{key: string, seen: number, value: {text: string}}} Edit a request to save */
 
-/**
- * Unsaved edits by key, each with the state on which it is based. They last until the page is closed.
- * @type {Map<string, {base: KeyRecord, text: string, asStored: boolean}>}
- */
-export const drafts = new Map();
+const undone = "Not saved.";
 
 /** @type {Record<string, string>} */
 const formNotes = {
@@ -28,6 +27,7 @@ export class Editor {
   /** @type {KeyRecord | undefined} */
   #current;
   #saving = false;
+  #unanswered = false; // the shown failure is that of a save with an unknown outcome
   #syntaxChosen = false;
   #asStored = false; // the user has chosen the stored text over formatted JSON or an object's tree
   #revealed = false; // the user has asked for a Secret's data
@@ -40,12 +40,12 @@ export class Editor {
     h("option", {value: ""}, "No check"), h("option", {value: "json"}, "JSON"), h("option", {value: "yaml"}, "YAML"), h("option", {value: "toml"}, "TOML"));
   #verdict = h("span", {id: "verdict", role: "status"});
   #notes = h("div", {id: "notes", class: "stack"});
-  #problem = h("div", {id: "problem", role: "alert"});
+  #problem = new Problem(h("div", {id: "problem", role: "alert"}));
   #buttons = h("span", {class: "bar push"});
   #views = h("div", {id: "views", class: "bar"});
   #object = h("div", {id: "object"});
   #tree = new ObjectTree(() => this.#render());
-  element = h("div", {id: "editor", class: "stack", hidden: true}, this.#views, this.#notes, this.#problem, this.#object, this.#field.element,
+  element = h("div", {id: "editor", class: "stack", hidden: true}, this.#views, this.#notes, this.#problem.element, this.#object, this.#field.element,
     h("div", {class: "bar"}, this.#syntax, this.#verdict, this.#buttons));
 
   /**
@@ -59,12 +59,14 @@ export class Editor {
     this.#syntax.onchange = () => {
       this.#syntaxChosen = true;
       this.#field.draw(this.#syntax.value);
+      if (!this.#unanswered) this.#dismiss();
       this.#check();
+      this.#render();
     };
     this.element.onkeydown = event => {
       if (event.key !== "s" || !event.ctrlKey && !event.metaKey) return;
       event.preventDefault();
-      if (this.#base && this.#canSave()) this.#review(this.#base.modified);
+      if (this.#canSave()) this.#review();
     };
   }
 
@@ -72,20 +74,48 @@ export class Editor {
     return this.revision ? undefined : drafts.get(this.key);
   }
 
+  /** The revision that a save replaces. */
+  get #seen() {
+    return this.#draft?.seen ?? this.#base?.modified ?? 0;
+  }
+
   /**
-   * Takes the key's latest state. An unsaved edit is never replaced.
+   * Shows the key's latest state. An unsaved edit is never replaced.
    * @param {KeyRecord} record
    */
   show(record) {
     const first = !this.#base, draft = this.#draft;
-    this.#current = record;
     if (first && draft) {
       this.#asStored = draft.asStored;
       this.#revealed = true;
       this.#load(draft.base, draft.text);
-    } else if (!draft && !this.#saving && record.modified !== this.#base?.modified) this.#load(record);
+    }
+    if (!this.#saving) this.#take(record);
+    // The read began after the failure. A delayed save can still take effect, and is then recognized too.
+    if (this.#unanswered && record.modified === this.#seen) {
+      this.#unanswered = false;
+      this.#problem.note(undone, "The outage has ended, and the key was unchanged.");
+    }
     this.#render();
     if (first && !record.modified && this.#editable()) this.#text.focus();
+  }
+
+  /**
+   * Takes the key's latest state, and returns whether that state is the result of this page's save.
+   * @param {KeyRecord} record
+   */
+  #take(record) {
+    const settled = !this.revision && settle(this.key, record);
+    this.#current = record;
+    if (settled) this.#dismiss();
+    if (!this.#draft && record.modified !== this.#base?.modified) this.#load(record);
+    return settled;
+  }
+
+  /** Removes a failure or a conflict, which concerned another text or state. */
+  #dismiss() {
+    this.#unanswered = false;
+    this.#problem.replace();
   }
 
   /** @param {KeyRecord} record */
@@ -107,24 +137,24 @@ export class Editor {
     this.#base = base;
     if (this.#text.value !== text) this.#text.value = text;
     this.#field.draw(this.#syntax.value);
-    update(this.#problem);
+    this.#dismiss();
     this.#check();
   }
 
   #edited() {
     const base = /** @type {KeyRecord} */ (this.#base), text = this.#text.value;
     if (text === this.#textOf(base) && base.modified === this.#current?.modified) drafts.delete(this.key);
-    else drafts.set(this.key, {base, text, asStored: this.#asStored});
+    else drafts.set(this.key, {base, seen: this.#seen, text, asStored: this.#asStored});
     if (!this.#syntaxChosen && !base.modified && !base.syntax) this.#syntax.value = /^\s*\{\s*"/.test(text) ? "json" : "";
     this.#field.draw(this.#syntax.value);
-    if (this.#problem.querySelector("#conflict")) update(this.#problem); // its diff is outdated
+    if (!this.#unanswered) this.#dismiss();
     clearTimeout(this.#checkTimer);
     this.#checkTimer = setTimeout(() => this.#check(), 250);
     this.#render();
   }
 
   #discard() {
-    drafts.delete(this.key);
+    discard(this.key);
     if (this.#current) this.#load(this.#current);
     this.#render();
     this.#text.focus();
@@ -163,13 +193,13 @@ export class Editor {
 
   #render() {
     const base = /** @type {KeyRecord} */ (this.#base), current = /** @type {KeyRecord} */ (this.#current);
-    const editable = this.#editable(), outdated = !this.#saving && current.modified !== base.modified;
+    const editable = this.#editable(), outdated = !this.#saving && current.modified !== this.#seen;
     const asText = this.#renderViews(base), formats = this.#formats(base);
     this.element.hidden = false;
     this.#text.readOnly = !editable || this.#saving;
     this.#field.element.hidden = this.#syntax.hidden = this.#verdict.hidden = !asText || !editable && !base.modified;
     update(this.#notes,
-      outdated && !this.#problem.querySelector("#conflict") && banner("warn", current.modified
+      outdated && !this.#problem.element.querySelector("#conflict") && banner("warn", current.modified
         ? `The key changed at revision ${current.modified}, while you were editing. Save shows the difference before it writes anything.`
         : "The key was deleted while you were editing."),
       !current.writable && !live.readOnly && banner("note", "This user may read this key, but not change it."),
@@ -179,7 +209,7 @@ export class Editor {
       editable && current.modified > 0 && h("button", {id: "delete", class: "danger", onclick: () => confirmDeleteKey(this.key, () => this.#discard())}, "Delete…"),
       editable && this.#draft && h("button", {id: "discard", onclick: () => this.#discard()}, "Discard"),
       editable && asText && h("button", {id: "save", class: "primary", "aria-keyshortcuts": "Control+S Meta+S", "aria-disabled": String(!this.#canSave()),
-        onclick: () => this.#canSave() && this.#review(base.modified)}, this.#saving ? "Saving…" : base.modified ? "Save…" : "Create…"),
+        onclick: () => this.#canSave() && this.#review()}, this.#saving ? "Saving…" : this.#seen ? "Save…" : "Create…"),
       this.revision > 0 && !live.readOnly && current.writable &&
         h("button", {id: "roll-back", onclick: () => confirmRollback(this.key, false, this.revision)}, `Roll back to revision ${this.revision}…`));
     this.element.dispatchEvent(new Event("draft", {bubbles: true}));
@@ -206,65 +236,66 @@ export class Editor {
     else update(this.#verdict, syntax && `Valid ${syntax.toUpperCase()}`);
   }
 
-  /**
-   * Shows the diff of the edit, and saves the edit if the user confirms.
-   * @param {number} seen the revision of the value to replace
-   */
-  async #review(seen) {
-    const edit = this.#edit(seen);
-    await this.#send("plan-save", edit, ({lines = [{op: "\\", parts: ["the key already has this value"]}]}) => {
-      if (!this.element.isConnected) toast(`${this.key} was not saved. The edit is kept.`);
-      else confirmSave(this.key, seen ? "Save" : "Create", lines, () => this.#save(edit));
-    });
+  /** Shows the diff of the edit, and saves the edit if the user confirms. */
+  async #review() {
+    const edit = this.#edit(this.#seen), plan = await this.#send("plan-save", edit);
+    if (!plan) return;
+    const lines = plan.lines ?? [{op: "\\", parts: ["the key already has this value"]}];
+    if (!this.element.isConnected) toast(`${this.key} was not saved. The edit is kept.`);
+    else confirmSave(this.key, edit.seen ? "Save" : "Create", lines, () => this.#save(edit, plan.mine));
   }
 
-  /** @param {number} seen */
+  /** @param {number} seen the revision of the value to replace */
   #edit(seen) {
     const stored = this.#base && this.#formats(this.#base) ? this.#base.value : undefined;
     return {key: this.key, seen, value: this.#value(), stored, syntax: this.#syntax.value};
   }
 
-  /** @param {{value: {text: string}}} edit */
-  #save(edit) {
-    return this.#send("save", edit, ({current}) => {
-      // The user may have left the key, and edited it again in another editor.
-      if (this.#draft?.text === edit.value.text) drafts.delete(this.key);
-      this.#load(current);
-      toast(`Saved at revision ${current.modified}.`);
-    });
+  /**
+   * @param {Edit} edit
+   * @param {import("./api.js").Value} stored
+   */
+  #save(edit, stored) {
+    const attempt = {key: this.key, text: edit.value.text, stored};
+    attempts.add(attempt);
+    return this.#send("save", edit, () => attempts.delete(attempt));
   }
 
   /**
-   * Sends an edit, and shows a conflict or a failure. The text is read-only until the response arrives.
+   * Sends an edit, and shows a conflict or a failure. The text is read-only until the response arrives. Returns the result,
+   * unless it is a conflict, or shows that a save has taken effect and no draft is left.
    * @param {"plan-save" | "save"} operation
-   * @param {object} edit
-   * @param {(result: import("./api.js").Saved) => void} succeeded
+   * @param {Edit} edit
+   * @param {() => void} [decided] is called unless the outcome is unknown
+   * @returns {Promise<import("./api.js").Saved | undefined>}
    */
-  async #send(operation, edit, succeeded) {
+  async #send(operation, edit, decided) {
+    let result;
     this.#saving = true;
+    this.#unanswered = false;
     this.#text.focus();
-    update(this.#problem);
+    this.#problem.replace();
     this.#render();
     try {
-      const result = await call(operation, edit);
-      this.#current = result.current;
-      if (result.conflict) update(this.#problem, this.#conflictView(result.current, result.lines ?? []));
-      else succeeded(result);
+      result = await call(operation, edit);
     } catch (error) {
-      const {message} = failureOf(error);
-      update(this.#problem, banner("bad", message));
-      if (!this.element.isConnected) toast(`${this.key}: ${message}`);
+      const failure = failureOf(error);
+      this.#unanswered = failure.kind === "unknown";
+      if (!this.element.isConnected) toast(`${this.key}: ${failureText(undone, failure)}`);
+      else this.#problem.show(undone, failure);
     }
     this.#saving = false;
+    const settled = result && this.#take(result.current);
+    if (!this.#unanswered) decided?.();
+    if (result?.conflict && !settled) this.#problem.replace(this.#conflictView(result));
     this.#render();
     reloadAll();
+    if (settled && result?.conflict && this.#draft) this.#review(); // the other change was this page's earlier save
+    return settled || result?.conflict ? undefined : result;
   }
 
-  /**
-   * @param {KeyRecord} current
-   * @param {import("./api.js").Line[]} lines
-   */
-  #conflictView(current, lines) {
+  /** @param {import("./api.js").Saved} conflict */
+  #conflictView({current, lines = [], mine}) {
     return h("div", {id: "conflict", class: "stack"},
       h("p", {}, h("b", {class: "bad"}, "Conflict: nothing was saved. "), current.modified
         ? `The key changed at revision ${current.modified}. Your value would change the stored value as follows.`
@@ -272,6 +303,6 @@ export class Editor {
       diffView(lines),
       h("div", {class: "bar"},
         h("button", {id: "take-theirs", onclick: () => this.#discard()}, "Discard my edit"),
-        h("button", {id: "overwrite", class: "danger", onclick: () => this.#save(this.#edit(current.modified))}, current.modified ? "Overwrite with my value" : "Create the key again")));
+        h("button", {id: "overwrite", class: "danger", onclick: () => this.#save(this.#edit(current.modified), mine)}, current.modified ? "Overwrite with my value" : "Create the key again")));
   }
 }

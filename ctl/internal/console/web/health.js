@@ -2,7 +2,7 @@
 
 import {call} from "./api.js";
 import {byId} from "./dom.js";
-import {every, Task} from "./live.js";
+import {every, live, Task} from "./live.js";
 
 /** @typedef {{tone: "good" | "warn" | "bad" | "", label: string, sentence: string}} Health */
 
@@ -47,6 +47,15 @@ export function showUnknownHealth(failure) {
   showHealth({tone: "", label: "Health unknown", sentence: failure.message});
 }
 
+/** @param {AbortSignal} signal */
+async function survey(signal) {
+  const began = Date.now(), overview = await call("health", {}, signal), members = overview.members ?? [];
+  // A member with a full disk or memory refuses writes as under an alarm.
+  const alarmed = overview.alarms?.length || members.some(m => m.state === "full");
+  if (!alarmed && members.some(m => m.responds)) live.alarmFreeAt = began;
+  showHealth(healthOf(overview));
+}
+
 export function startHealth() {
-  new Task(async signal => showHealth(healthOf(await call("health", {}, signal))), showUnknownHealth, every(pause)).start();
+  new Task(survey, showUnknownHealth, every(pause)).start();
 }

@@ -2,6 +2,7 @@
 
 import {call, failureOf} from "./api.js";
 import {byId} from "./dom.js";
+import {route} from "./route.js";
 
 const pollEvery = 500; // milliseconds
 const staleAfter = 3000;
@@ -12,14 +13,25 @@ export const live = {
   access: undefined,
   readOnly: true, // until the process has said otherwise
   silence: "The console's process does not respond.", // the text for a poll without a response
+  commands: {put: "", compact: ""}, // to paste, with the console's connection flags
+  servedAt: 0, // when the last successful poll began
+  alarmFreeAt: 0, // when the last survey began that found no alarm
 };
+
+/** Counts the events that change the results of reads, but not the revision: compactions, and the ends of outages. */
+let upheavals = 0;
 
 /** @type {Set<Task>} */
 const tasks = new Set();
 
+/** Returns a string that changes whenever a read of unchanged keys could have a different result. */
+export function viewStamp() {
+  return JSON.stringify([upheavals, live.access]);
+}
+
 /** Returns a string that changes whenever a read could have a different result. */
 export function storeStamp() {
-  return live.revision + JSON.stringify(live.access);
+  return live.revision + viewStamp();
 }
 
 /**
@@ -38,6 +50,8 @@ export class Task {
   #restUntil = 0;
   /** Why the last load got no response, or "". */
   trouble = "";
+  /** The oldest revision that the last load has shown, or 0. The poll watches for the compaction of that revision. */
+  oldest = 0;
 
   /**
    * @param {(signal: AbortSignal) => Promise<void>} load
@@ -63,7 +77,7 @@ export class Task {
       const failure = failureOf(error);
       if (running.signal.aborted) return;
       this.trouble = failure.kind === "unavailable" ? failure.message : "";
-      if (failure.kind === "refused") this.#stamp = ""; // the cause is unknown, and may pass
+      if (["refused", "alarm"].includes(failure.kind)) this.#stamp = ""; // the cause may pass at any time
       this.fail(failure);
     }
     if (running.signal.aborted) return;
@@ -87,10 +101,18 @@ let confirmed = 0; // when a quorum last confirmed the revision
 let trouble = "";
 let shown = Date.now(); // when the page last became visible; a hidden page doesn't poll
 
+async function readPulse() {
+  const began = Date.now(), past = [...tasks].filter(task => task.oldest).sort((a, b) => a.oldest - b.oldest).at(0);
+  const {revision, access, compacted} = await call("revision", {key: route().key, revision: past?.oldest});
+  Object.assign(live, {revision, access, servedAt: began});
+  if (past && compacted) past.oldest = 0;
+  if (compacted || trouble) upheavals++;
+}
+
 async function poll() {
   if (!document.hidden) {
     try {
-      Object.assign(live, await call("revision"));
+      await readPulse();
       confirmed = Date.now();
       trouble = "";
     } catch (error) {
@@ -120,6 +142,7 @@ function tick() {
 function resume() {
   if (document.hidden) return;
   shown = Date.now();
+  if (trouble) upheavals++;
   trouble = "";
   for (const task of [...tasks].filter(task => task.trouble)) {
     task.trouble = "";

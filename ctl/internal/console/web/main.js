@@ -5,7 +5,7 @@ import {hideClients, showClients} from "./clients.js";
 import {hideCluster, showCluster} from "./cluster.js";
 import {hideDetail, showDetail} from "./detail.js";
 import {byId, inputById} from "./dom.js";
-import {drafts} from "./editor.js";
+import {drafts} from "./drafts.js";
 import {startHealth} from "./health.js";
 import {live, startPolling} from "./live.js";
 import {go, route} from "./route.js";
@@ -69,6 +69,7 @@ try {
   const about = await call("about");
   live.readOnly = about.read_only;
   live.silence = about.silence;
+  live.commands = about.commands;
   byId("read-only").hidden = !about.read_only;
   byId("user").textContent = (about.user ? about.user + " at " : "") + about.endpoints[0].replace(/^https?:\/\//, "") + (about.endpoints.length > 1 ? ` +${about.endpoints.length - 1}` : "");
   byId("user").title = about.endpoints.join("\n");

@@ -2,7 +2,7 @@
 
 import {call} from "./api.js";
 import {confirmRevoke} from "./dialogs.js";
-import {banner, byId, count, duration, gauge, h, inputById, plural, update} from "./dom.js";
+import {banner, byId, count, duration, gauge, h, inputById, plural, roughDuration, update} from "./dom.js";
 import {every, live, Task} from "./live.js";
 import {link} from "./route.js";
 import {Table} from "./table.js";
@@ -31,7 +31,7 @@ const lockTable = new Table({
     {head: "Name", value: lock => lock.name, cell: lock => [h("code", {}, lock.name.replace(/(.)\/$/, "$1")),
       lock.kind !== "lock" && h("span", {class: "hint"}, lock.kind === "key" ? "lock, by its name" : "election or service")]},
     {head: "Holder", value: holderOf, cell: lock => [holderOf(lock) || h("span", {class: "hint"}, lock.count || lock.note ? "unknown" : "none")]},
-    {head: "Age", value: ({queue: [holder]}) => holder?.started ? (Date.now() - Date.parse(holder.started)) / 1000 : 0, bar: duration},
+    {head: "Age", value: ({queue: [holder]}) => holder?.started ? (Date.now() - Date.parse(holder.started)) / 1000 : 0, bar: roughDuration},
     {head: "Waiters", value: lock => Math.max(lock.count - 1, 0), bar: count},
   ],
 });
@@ -114,7 +114,8 @@ function keyLink(key) {
 /** @param {Lease | undefined} lease */
 function timeLeft(lease) {
   return lease && h("span", {class: "time", title: "Remaining time of the lease"},
-    `${duration(lease.remaining)} of ${duration(lease.granted)}`, gauge(lease.remaining / lease.granted, lease.remaining < lease.granted / 4));
+    h("span", {}, roughDuration(lease.remaining)), " ", h("span", {}, `of ${duration(lease.granted)}`),
+    gauge(lease.remaining / lease.granted, lease.remaining < lease.granted / 4));
 }
 
 /**
@@ -133,7 +134,7 @@ function keyDetails(k) {
 
 /** @param {string} lease */
 function revokeButton(lease) {
-  return lease && !live.readOnly && h("button", {class: "revoke", "aria-label": `Revoke the lease ${lease}`, onclick: () => confirmRevoke(lease)}, "Revoke…");
+  return lease && !live.readOnly && !leaseById.get(lease)?.protected && h("button", {class: "revoke", "aria-label": `Revoke the lease ${lease}`, onclick: () => confirmRevoke(lease)}, "Revoke…");
 }
 
 /** @param {Lock} lock */

@@ -3,12 +3,14 @@
 
 import {call, failureOf} from "./api.js";
 import {banner, byId, bytes, count, figure, h, nearQuota, plural, update} from "./dom.js";
+import {live as store} from "./live.js";
+import {Problem} from "./problem.js";
 import {foldersOf, link, route} from "./route.js";
 import {Table} from "./table.js";
 
 /** @import {Usage, UsageRow} from "./api.js" */
 
-const report = byId("space-report");
+const report = new Problem(byId("space-report"));
 let scan = new AbortController();
 
 /** @type {Record<string, import("./table.js").Column<UsageRow>>} */
@@ -53,8 +55,8 @@ function usageView(u) {
     children.view(u.children),
     u.other_children > 0 && banner("note", `Partial: the table omits ${plural(u.other_children, "smaller row")} with ${bytes(u.others.live_bytes + u.others.history_bytes)}.`),
     h("div", {class: "pair"}, largest.view(u.largest_keys), mostVersions.view(u.most_versions)),
-    h("p", {class: "hint"}, `${u.member} scanned revision ${u.revision} at ${time}. `,
-      h("code", {}, "holdfast compaction --keep 0"), " would discard the history of all keys."),
+    h("p", {class: "hint"}, `${u.member} scanned revision ${u.revision} at ${time}. This command would discard the history of all keys: `,
+      h("code", {id: "compact"}, store.commands.compact)),
   ];
 }
 
@@ -63,18 +65,19 @@ export async function showSpace() {
   const {signal} = scan = new AbortController(), {key} = route();
   update(byId("space-path"), prefixLink("", "All keys"),
     ...foldersOf(key).flatMap((folder, i, all) => [" › ", prefixLink(folder, folder.slice(all[i - 1]?.length))]));
-  update(report, h("p", {class: "empty"}, "Scanning…"));
+  report.replace(h("p", {class: "empty"}, "Scanning…"));
   try {
-    update(report, ...usageView(await call("du", {key}, signal)));
+    report.replace(...usageView(await call("du", {key}, signal)));
   } catch (error) {
     const failure = failureOf(error);
     if (signal.aborted) return;
-    update(report, failure.kind !== "unavailable" ? banner("note", failure.message)
-      : banner("bad", `The scan at ${new Date().toLocaleTimeString()} failed. ${failure.message} Press Refresh to scan again.`));
+    if (["denied", "unsupported"].includes(failure.kind)) report.replace(banner("note", failure.message));
+    else report.show(`The scan at ${new Date().toLocaleTimeString()} failed.`, failure);
   }
 }
 
 export function hideSpace() {
+  report.replace();
   scan.abort();
 }
 

@@ -1,7 +1,7 @@
 // The dialogs that export and import a prefix. Options show their flags, which the messages of "holdfast kv" use.
 
 import {call, Failure} from "./api.js";
-import {actionOf, previewView, propose} from "./dialogs.js";
+import {actionOf, confirmationOf, previewView, propose} from "./dialogs.js";
 import {countsView} from "./diff.js";
 import {banner, bytes, h, plural} from "./dom.js";
 
@@ -37,7 +37,7 @@ export function offerExport(key, revision) {
   const nested = checkbox("nested"), leased = checkbox("with-leases");
   const options = h("div", {class: "options"}, h("label", {class: "bar"}, "Format", h("code", {}, "-o"), format),
     choice(nested, "For an application, with each slash as a level of nesting", "--nested"), choice(leased, "Include keys with leases", "--leased"));
-  options.onchange = propose(`Export ${key || "all keys"}`, async signal => {
+  options.onchange = propose(`Export ${key || "all keys"}`, "Not exported.", async signal => {
     const name = `${key.match(/[\p{L}\p{N}_]+/gu)?.join("-").slice(-100) ?? "keys"}.${format.value}`;
     const file = await call("export", {key, revision, format: format.value, nested: nested.checked, leased: leased.checked}, signal);
     const content = bytesOf(file.content ?? "");
@@ -108,7 +108,7 @@ export function confirmImport(folder) {
     chooser.value = "";
     show();
   };
-  const show = options.oninput = propose("Import a file", async signal => {
+  const show = options.oninput = propose("Import a file", "Not imported.", async signal => {
     strip.disabled = !strips.checked;
     format.disabled = number.disabled = whole.value !== "";
     const file = chooser.files?.[0];
@@ -145,10 +145,6 @@ async function proposeImport(request, signal) {
     ],
     action: actionOf(plan, "Import"),
     inSteps: "Import in several transactions",
-    apply: async steps => {
-      const outcome = await call("import", {...request, seen: plan.revision, steps});
-      const overwritten = outcome.overwritten ? ` Another client has already changed ${outcome.overwritten} again.` : "";
-      return outcome.count ? `Imported ${plural(outcome.count, "key")} at revision ${outcome.revision}.${overwritten}` : "The import is already in effect.";
-    },
+    apply: async steps => confirmationOf(plan, await call("import", {...request, seen: plan.revision, steps}), "import"),
   };
 }

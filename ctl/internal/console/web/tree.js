@@ -2,7 +2,7 @@
 
 import {call, failureOf} from "./api.js";
 import {byId, h, inputById, plural, update} from "./dom.js";
-import {drafts} from "./editor.js";
+import {drafts} from "./drafts.js";
 import {live, Task} from "./live.js";
 import {foldersOf, go, route} from "./route.js";
 
