@@ -80,7 +80,7 @@ func TestEnvRestartLeavesTheCommandRunning(t *testing.T) {
 	for _, refused := range []struct{ key, value, reason string }{
 		{"/app/ld_preload", "x", "--override LD_PRELOAD"},
 		{"/app/binary", "\x00", "binary data"},
-		{"/app/large", strings.Repeat("x", 1<<20), "exceed this system's limit"},
+		{"/app/large", strings.Repeat("x", 1<<20), "for one variable"},
 	} {
 		if refused.key == "/app/large" && os.Getpagesize() != 4096 { // the limit for one variable is 32 pages
 			continue

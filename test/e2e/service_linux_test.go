@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -214,6 +215,156 @@ func TestServiceAtATerminal(t *testing.T) {
 				t.Errorf("want two instances, and the end of the script:\n%s", out)
 			}
 		})
+	}
+}
+
+func TestSocketActivationReachesTheCommand(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	url, dir := startCluster(t, 1).Members[0].ClientURL, t.TempDir()
+	s := &webService{t: t, store: connect(t, url)}
+	const register, env = `"$H" register web/a here -- `, `"$H" env /app/ --restart -- `
+	const systemd = `echo socket >file; export LISTEN_FDS=1 LISTEN_PID=$$ LISTEN_PIDFDID=7 WATCHDOG_PID=$$; exec 3<file; exec `
+	const program = `sh -c 'echo "$0: $((LISTEN_PID - $$)) $((WATCHDOG_PID - $$)) ${LISTEN_PIDFDID-none} $LISTEN_FDS $(cat /dev/fd/3)"; exec sleep 3600' name`
+	const activated = "name: 0 0 none 1 socket"
+	for _, wrappers := range []string{register, env, register + env, env + register, `"$H" elect e v -- `} {
+		s.configure("", "ann")
+		j := startJob(t, dir, systemd+wrappers+program, false, "HOLDFAST_ENDPOINTS="+url)
+		j.prints(t, activated)
+		if strings.Contains(wrappers, env) {
+			s.configure("", "bob")
+			poll.Until(t, "the second instance", func() bool { return strings.Count(j.out.String(), activated) == 2 })
+		}
+		must(0, j.cmd.Process.Signal(syscall.SIGTERM))(t)
+		j.exits(t, 143)
+	}
+
+	foreign := startJob(t, dir, `LISTEN_PID=1 WATCHDOG_PID=$$ exec `+register+`sh -c 'echo "owner $LISTEN_PID."'`, false, "HOLDFAST_ENDPOINTS="+url)
+	foreign.prints(t, "owner 1.")
+	broken := startJob(t, dir, `echo text >tool; chmod +x tool; `+systemd+register+`./tool`, false, "HOLDFAST_ENDPOINTS="+url)
+	broken.prints(t, `doesn't begin with "#!"`)
+	broken.exits(t, 126)
+}
+
+// gracefulServer drains at SIGQUIT until the file "hold" is gone, and aborts at SIGTERM, as nginx does.
+const gracefulServer = `sh -c 'trap "echo draining \$NAME; while [ -e hold ]; do sleep .1; done; echo drained \$NAME; exit 0" QUIT
+echo "serving $NAME"; while :; do sleep .1 & wait $!; done'`
+
+func TestStopSignal(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	const register, env = `"$H" register web/a here -- `, `"$H" env /app/ --restart --kill-after 0 --stop-signal sigquit -- `
+	for name, c := range map[string]struct {
+		wrappers string
+		stop     syscall.Signal
+	}{
+		"SIGTERM":   {register + env, syscall.SIGTERM},
+		"SIGQUIT":   {register + env, syscall.SIGQUIT},
+		"env first": {env + register, syscall.SIGTERM},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url, dir := startCluster(t, 1).Members[0].ClientURL, t.TempDir()
+			s := &webService{t: t, store: connect(t, url)}
+			s.configure("", "ann")
+			s.shellJob = startJob(t, dir, `exec `+c.wrappers+gracefulServer, false, "HOLDFAST_ENDPOINTS="+url)
+			s.prints(t, "serving ann")
+			s.configure("", "bob")
+			s.prints(t, "drained ann")
+			s.prints(t, "serving bob")
+			s.awaitListed(true)
+			must(0, os.WriteFile(filepath.Join(dir, "hold"), nil, 0o600))(t)
+			must(0, s.cmd.Process.Signal(c.stop))(t)
+			s.prints(t, "draining bob")
+			s.awaitListed(false)
+			must(0, os.Remove(filepath.Join(dir, "hold")))(t)
+			s.prints(t, "drained bob")
+			s.exits(t, 0)
+		})
+	}
+}
+
+// Without --stop-signal, SIGQUIT still ends the service: a restart neither aborts the drain nor follows it.
+func TestSIGQUITPreventsARestart(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	for _, order := range []string{"signal first", "change first"} {
+		t.Run(order, func(t *testing.T) {
+			t.Parallel()
+			url, dir := startCluster(t, 1).Members[0].ClientURL, t.TempDir()
+			s := &webService{t: t, store: connect(t, url)}
+			s.configure("", "ann")
+			server := gracefulServer
+			if order == "change first" {
+				server = strings.Replace(server, "QUIT", "TERM", 1)
+			}
+			j := startJob(t, dir, `: >hold; exec "$H" env /app/ --restart --kill-after 0 -- `+server, false, "HOLDFAST_ENDPOINTS="+url)
+			j.prints(t, "serving ann")
+			steps := []func(){
+				func() { must(0, j.cmd.Process.Signal(syscall.SIGQUIT))(t) },
+				func() { s.configure("", "bob") },
+			}
+			if order == "change first" {
+				slices.Reverse(steps)
+			}
+			steps[0]()
+			j.prints(t, "draining ann")
+			steps[1]()
+			// env repeats a refusal only after it has accepted the keys in between, and so has seen the change.
+			poll.Until(t, "a second refusal", func() bool {
+				if must(s.store.Delete(patient(t), "/app/1st"))(t).Deleted == 0 {
+					must(s.store.Put(patient(t), "/app/1st", ""))(t)
+				}
+				return strings.Count(j.out.String(), "1st is not the name") >= 2
+			})
+			must(0, os.Remove(filepath.Join(dir, "hold")))(t)
+			j.prints(t, "drained ann")
+			j.exits(t, 0)
+		})
+	}
+}
+
+// At a terminal, the command's SIGINT could be mistaken for Ctrl-C.
+func TestRestartBySIGINTAtATerminal(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	url := startCluster(t, 1).Members[0].ClientURL
+	s := &webService{t: t, store: connect(t, url)}
+	s.configure("", "ann")
+	const script = `set -m; "$H" env /app/ --restart --stop-signal INT -- sh -c 'read line; echo "serving $NAME"; exec sleep 3600'; true`
+	j := startJob(t, t.TempDir(), script, true, "HOLDFAST_ENDPOINTS="+url)
+	must(j.keyboard.WriteString("first\nsecond\n"))(t)
+	j.prints(t, "serving ann")
+	s.configure("", "bob")
+	j.prints(t, "serving bob")
+}
+
+func TestSplaySpreadsRestarts(t *testing.T) {
+	t.Parallel()
+	needsHoldfastCommands(t)
+	url := startCluster(t, 1).Members[0].ClientURL
+	s := &webService{t: t, store: connect(t, url)}
+	s.configure("", "ann")
+	instance := func(splay string) *shellJob {
+		j := startJob(t, t.TempDir(), `exec "$H" env /app/ --restart --splay `+splay+` -- sh -c 'echo "serving $NAME"; exec sleep 3600'`, false, "HOLDFAST_ENDPOINTS="+url)
+		j.prints(t, "serving ann")
+		return j
+	}
+	late, soon := []*shellJob{instance("10000d"), instance("10000d")}, instance("1s")
+	s.configure("", "bob")
+	soon.prints(t, "serving bob")
+	delays := map[string]bool{}
+	for _, j := range late {
+		j.prints(t, "(--splay)")
+		delays[regexp.MustCompile(`waiting \S+`).FindString(j.out.String())] = true
+		must(0, j.cmd.Process.Signal(syscall.SIGTERM))(t) // a stop doesn't wait
+		j.exits(t, 143)
+		if strings.Contains(j.out.String(), "restarting") {
+			t.Errorf("the instance didn't wait:\n%s", &j.out)
+		}
+	}
+	if len(delays) != len(late) {
+		t.Errorf("the instances chose the delays %v", delays)
 	}
 }
 

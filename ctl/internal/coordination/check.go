@@ -1,13 +1,13 @@
 package coordination
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +21,7 @@ import (
 type check struct {
 	script            string // "" without a check
 	interval, timeout duration
+	failuresMax       int        // the number of failures in a row that deletes the key
 	killed            chan error // signals the exit of a killed check, which a hung file system can delay; otherwise nil
 }
 
@@ -30,19 +31,22 @@ func (c *check) bind(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.script, "check", "", "keep the key only while this shell `COMMAND` succeeds")
 	cmd.Flags().Var(&c.interval, "check-interval", "pause between two checks")
 	cmd.Flags().Var(&c.timeout, "check-timeout", "time after which a check is killed, and counts as failed")
+	cmd.Flags().IntVar(&c.failuresMax, "check-failures", 1, "number of failed checks in a row that deletes the key")
 }
 
 func (c *check) checkFlags(cmd *cobra.Command) error {
-	switch given := cmd.Flags().Changed("check") || c.interval.given || c.timeout.given; {
+	switch given := cmd.Flags().Changed("check") || cmd.Flags().Changed("check-failures") || c.interval.given || c.timeout.given; {
 	case given && strings.TrimSpace(c.script) == "": // as from a script's unset variable
 		return errors.New("the check has no command: pass a command such as --check 'curl -fsS http://localhost/health'")
 	case c.interval.Duration == 0 || c.timeout.Duration == 0:
 		return errors.New("--check-interval or --check-timeout is 0: pass a duration such as 2s")
+	case c.failuresMax < 1:
+		return errors.New("--check-failures is less than 1: pass a number such as 3")
 	}
 	return nil
 }
 
-// run runs the check once, and returns at the latest after the timeout. The error has the check's first message.
+// run runs the check once, and returns at the latest after the timeout. The error has the end of the check's output.
 func (c *check) run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout.Duration, fmt.Errorf("no result within %v", c.timeout.Duration))
 	defer cancel()
@@ -54,32 +58,57 @@ func (c *check) run(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
-	var stderr firstBytes
+	var output outputTail
 	cmd := platform.ShellCommand(c.script)
 	cmd.Env = conn.WithoutSecrets(os.Environ())
-	cmd.Stderr = &stderr
+	cmd.Stdout = &output // monitoring plugins print their reason there
+	cmd.Stderr = &output
 	cmd.WaitDelay = 100 * time.Millisecond // a daemon of the check may keep the pipe open
 	result := make(chan error, 1)
 	go func() { result <- platform.RunAside(ctx, cmd) }()
 	select {
 	case <-ctx.Done():
 		c.killed = result
-		return context.Cause(ctx)
+		return output.explain(context.Cause(ctx))
 	case err := <-result:
 		if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 			return nil
 		}
-		if line, _, _ := bytes.Cut(bytes.TrimSpace(stderr), []byte("\n")); len(line) > 0 {
-			return fmt.Errorf("%w: %s", err, cli.Visible(string(line)))
-		}
-		return err
+		return output.explain(err)
 	}
 }
 
-// firstBytes keeps enough of a stream for a line of the log.
-type firstBytes []byte
+// outputBytesMax is enough of a check's output for a line of the log.
+const outputBytesMax = 500
 
-func (b *firstBytes) Write(p []byte) (int, error) {
-	*b = append(*b, p[:min(len(p), 300-len(*b))]...)
+// outputTail keeps the end of a stream, because an error follows a response's body or a traceback.
+type outputTail struct {
+	mu    sync.Mutex // a killed check may still write
+	bytes []byte
+	cut   bool // earlier bytes were dropped
+}
+
+func (o *outputTail) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.bytes = append(o.bytes, p...)
+	if excess := len(o.bytes) - outputBytesMax; excess > 0 {
+		o.bytes = o.bytes[excess:]
+		o.cut = true
+	}
 	return len(p), nil
+}
+
+// explain adds the output to err, as one line.
+func (o *outputTail) explain(err error) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	line := strings.Join(strings.Fields(string(o.bytes)), " ")
+	if line == "" {
+		return err
+	}
+	if o.cut {
+		line = "..." + line
+	}
+	return fmt.Errorf("%w: %s", err, cli.Visible(line))
 }

@@ -42,6 +42,40 @@ func TestKeyFollowsTheCheck(t *testing.T) {
 	}
 }
 
+// Each check waits for its exit code on a pipe, so the test decides the result of every check.
+func TestKeyOutlastsFewerFailuresThanTheLimit(t *testing.T) {
+	f := start(t, 1)
+	c := f.Client()
+	must(0, syscall.Mkfifo(filepath.Join(f.dir, "results"), 0o600))
+	results := must(os.OpenFile(filepath.Join(f.dir, "results"), os.O_RDWR, 0))
+	defer results.Close()
+	f.setCheck("read code name <results; echo $name; exit $code")
+	p := f.run("register k v --check-failures 3 --check-timeout 1h"+checked, service)
+	must(results.WriteString("0\n"))
+	f.awaitValue(c, "v")
+	written := f.registered(c).ModRevision
+	must(results.WriteString("1 a\n1 b\n0\n1 c\n1 d\n"))
+	p.prints("(?s)status 1: a.*status 1: b.*status 1: c.*status 1: d")
+	if kv := f.registered(c); kv.GetModRevision() != written || strings.Contains(p.output.String(), "not registered") {
+		t.Fatalf("after two failures in a row, the key is %v", kv)
+	}
+	must(results.WriteString("1 e\n"))
+	p.prints("not registered.*status 1: e")
+	f.awaitValue(c, "")
+}
+
+func TestOutputOfAFailedCheckIsLogged(t *testing.T) {
+	f := start(t, 1)
+	f.setCheck(`echo CRITICAL; echo disk >&2; printf 'is\033full'; exit 2`)
+	p := f.run("register k v --check-timeout 1h"+checked, "")
+	p.prints(`exit status 2: CRITICAL disk is\\x1bfull`)
+	f.setCheck("seq 100000; exit 1")
+	p.prints(`exit status 1: \.\.\.[0-9 ]{400,500} 100000\)`)
+
+	f.setCheck("echo connecting; sleep 3600")
+	f.run("register k v --check-timeout 1"+checked, "").prints("no result within 1s: connecting")
+}
+
 // The children of a check hold a file lock, which the next check must find free. timeout leaves the process group.
 func TestHungCheckIsKilledWithItsChildren(t *testing.T) {
 	f := start(t, 1)
@@ -96,8 +130,8 @@ func TestCheckedRegistrationNeedsPermissionAtTheStart(t *testing.T) {
 func TestStopWithdrawsTheKeyFirst(t *testing.T) {
 	f := start(t, 1)
 	c := f.Client()
-	const draining = `trap 'echo draining; read code; exit $code' TERM INT; echo serving; while :; do sleep .1 & wait $!; done`
-	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
+	const draining = `trap 'echo draining; read code; exit $code' TERM INT QUIT; echo serving; while :; do sleep .1 & wait $!; done`
+	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT} {
 		p := f.run("register k v --ttl 1h", draining)
 		p.prints("serving")
 		p.signal(s)

@@ -15,10 +15,13 @@
 //	leftovers.go  limits the wait for processes that outlive the command
 //	hold_for.go   keeps a lock after this process has exited
 //	register.go   keeps a leased key while a command runs
+//	service.go    supervises that command
 //	listing.go    withdraws that key while the service fails its check, restarts or stops
 //	check.go      runs that check
 //	seniority.go  tells which of two instances of register is newer
 //	restart.go    replaces a command when its variables change
+//	lockout.go    tells when a refused login is final
+//	activation.go passes systemd's sockets on to the user's command
 //
 // The fencing token of elect is not the revision of its turn, because a library's candidate behind it would get a lower
 // token. Waiting outside a queue that has a lock would starve elect, so elect instead rewrites the queue's keys after a

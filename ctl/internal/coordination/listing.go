@@ -36,6 +36,10 @@ func (t *task) stop() {
 	}
 }
 
+// failuresPerReport limits the log of a service that stays unhealthy. A new reason is worth a line, but many checks print
+// a time, and so have a new reason at each run.
+const failuresPerReport = 10
+
 // offer maintains the registration while the check passes, until ctx ends.
 func (r *registration) offer(ctx context.Context) {
 	if r.check.script == "" {
@@ -44,18 +48,28 @@ func (r *registration) offer(ctx context.Context) {
 	}
 	var current task
 	defer current.stop()
-	for first, passed := true, false; ctx.Err() == nil; first = false {
+	listed, failures := false, 0
+	for first := true; ctx.Err() == nil; first = false {
 		err := r.check.run(ctx)
+		failures++
 		switch {
 		case ctx.Err() != nil:
-		case err == nil && !passed:
-			current.replace(ctx, r.maintain)
-		case err != nil && (passed || first):
+		case err == nil:
+			failures = 0
+			if !listed {
+				current.replace(ctx, r.maintain)
+			}
+			listed = true
+		case listed && failures < r.check.failuresMax:
+			r.logf("the check has failed (%v); the key is deleted after %d failures in a row", err, r.check.failuresMax)
+		case listed || first:
+			listed = false
 			current.stop()
 			r.report(fmt.Errorf("the check has failed (%w)", err))
 			current.replace(ctx, r.withdraw)
+		case failures%failuresPerReport == 0:
+			r.report(fmt.Errorf("the check has failed (%w)", err))
 		}
-		passed = err == nil
 		ctxtime.Sleep(ctx, r.check.interval.Duration)
 	}
 }

@@ -37,7 +37,7 @@ func newLock() *cobra.Command {
 		Long:  lockHelp,
 		Example: `  holdfast lock locks/migration --wait 5m -- ./migrate.sh
   holdfast lock locks/report --no-wait --ttl 30 -- sh -c 'report > report.txt'
-  holdfast lock locks/hourly --no-wait --hold-for 10m -- ./job   # from cron on several hosts
+  holdfast lock locks/hourly --no-wait -E 0 --hold-for 10m -- ./job   # from cron on several hosts
   holdfast lock locks/migration --list`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if list && len(args) > 1 {

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -26,15 +25,18 @@ import (
 
 const registerHelp = `Register a service for discovery: set KEY to VALUE with a lease, and run COMMAND. The key is
 deleted when COMMAND exits. Without COMMAND, keep the key until Ctrl-C. If the key is deleted
-or expires, as after an outage, the key is written again. register never stops COMMAND.
+or expires, as after an outage, the key is written again. register stops COMMAND only if the
+login has been refused for ten seconds, so that a supervisor can pass a new password.
 
 With --check, the key exists only while the check passes: not before the first success, and
-not after a failure or a timeout. Checks never overlap. The key is also deleted before each
-restart by "holdfast env --restart", if env is COMMAND, or a script starts env with exec.
+not after --check-failures failures or timeouts in a row. Checks never overlap, and the output
+of a failed check is logged. The key is also deleted before each restart by
+"holdfast env --restart", if env is COMMAND, or a script starts env with exec.
 
-At SIGTERM or SIGINT, register first deletes the key, waiting at most a second, and then passes
-the signal on. COMMAND also gets SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 and SIGWINCH, but no other
-signal. After SIGTERM and COMMAND's exit, register waits up to a minute for its process group.
+At SIGTERM, SIGINT or SIGQUIT, register first deletes the key, waiting at most a second, and
+then passes the signal on. A COMMAND that outlasts SIGQUIT by a minute, as a JVM does, is
+registered again. COMMAND also gets SIGHUP, SIGUSR1, SIGUSR2 and SIGWINCH, but no other signal.
+After SIGTERM and COMMAND's exit, register waits up to a minute for its process group.
 
 COMMAND gets the standard streams, but no flag such as --user. A password in $HOLDFAST_USER or
 $HOLDFAST_PASSWORD reaches COMMAND only if COMMAND is holdfast, and never reaches the check.
@@ -43,8 +45,9 @@ An instance replaces the leased key that it finds at its start, such as an older
 key. Later it replaces only an older instance's key, and so undoes no edit. A key without a
 lease is never replaced. The user must be able to read and write KEY.
 
-Exit codes: that of COMMAND. Before COMMAND starts: 1 the registration was refused, 64 invalid
-command line, 69 the cluster is unavailable, 126 or 127 COMMAND can't start.`
+Exit codes: that of COMMAND, or 1 after a refused login. Before COMMAND starts: 1 the
+registration was refused, 64 invalid command line, 69 the cluster is unavailable, 126 or 127
+COMMAND can't start.`
 
 // registration is one run of register.
 type registration struct {
@@ -54,10 +57,12 @@ type registration struct {
 	ttl         cli.TTL
 	startAnyway bool
 	cluster     *cluster
-	listing     task // offers or withdraws the key
+	listing     task       // offers or withdraws the key
+	lockedOut   chan error // receives the refusal of a login, once that refusal is final
 
 	// While listing runs, only that task uses these fields.
 	check    check
+	lockout  lockout
 	found    clientv3.LeaseID // with a check: the key's lease at the start, until this process has written the key
 	lease    *lease           // nil between the end of a lease and the next grant
 	previous clientv3.LeaseID // has ended, but the cluster may not have deleted its key yet
@@ -67,7 +72,7 @@ type registration struct {
 }
 
 func newRegister() *cobra.Command {
-	r := registration{ttl: 10}
+	r := registration{ttl: 10, lockedOut: make(chan error, 1)}
 	cmd := &cobra.Command{
 		Use:   "register KEY VALUE [flags] [-- COMMAND [ARG...]]",
 		Short: "Register a service: keep a leased key while a command runs",
@@ -146,7 +151,7 @@ func (r *registration) enter(ctx context.Context) error {
 		r.start = resp.Header.Revision
 		r.lease, err = sendFirst(ctx, r.cluster, r.grant())
 	}
-	r.catchSignals()
+	r.catchSignals(syscall.SIGQUIT)
 	if err == nil {
 		limited, cancel := context.WithTimeout(ctx, r.Timeout)
 		defer cancel()
@@ -186,8 +191,12 @@ func (r *registration) serve(ctx context.Context) error {
 	defer r.listing.stop()
 	if r.command == nil {
 		r.listing.replace(ctx, r.offer)
-		<-r.signals
-		return nil
+		select {
+		case <-r.signals:
+			return nil
+		case err := <-r.lockedOut:
+			return err
+		}
 	}
 	if len(r.signals) > 0 {
 		return r.abandon(<-r.signals)
@@ -200,49 +209,9 @@ func (r *registration) serve(ctx context.Context) error {
 	}
 	defer r.job.Close()
 	r.listing.replace(ctx, r.offer)
-	r.supervise(ctx, link)
-	return cli.ExitSilently(r.code)
-}
-
-// drainWait limits the wait for a terminated command's group, in which a helper may ignore SIGTERM.
-const drainWait = time.Minute
-
-// supervise returns when the command has exited. It withdraws the key before the service is stopped or restarted.
-// After SIGTERM, it waits for the command's whole group, because a shell exits before its service has drained.
-func (r *registration) supervise(ctx context.Context, link *os.File) {
-	messages := announcements(link)
-	var drainEnd time.Duration // a reading of uptime
-	for restarting := false; r.exitedAt.IsZero() || r.relayed || r.terminated && r.job.Running(); {
-		var poll <-chan time.Time // nil until the command has exited
-		if !r.exitedAt.IsZero() {
-			poll = time.After(leftoverPollMin)
-		}
-		select {
-		case <-poll:
-			if uptime() >= drainEnd {
-				r.logf("the command's remaining processes still run after %v: exiting without them", drainWait)
-				return
-			}
-		case received := <-r.signals:
-			if (received == syscall.SIGTERM || received == syscall.SIGINT) && !r.stopping {
-				r.unlist(ctx)
-			}
-			r.forward(received.(syscall.Signal))
-		case code := <-r.job.Exited:
-			drainEnd = uptime() + drainWait
-			r.commandExited(code)
-		case <-r.job.CtrlC:
-			r.unlist(ctx)
-		case message := <-messages:
-			if message == serviceStops {
-				r.unlist(ctx)
-				_, _ = link.Write([]byte{serviceStops}) // fails only if env has exited
-			} else if restarting && !r.stopping {
-				r.listing.replace(ctx, r.offer)
-			}
-			restarting = message == serviceStops
-		}
-	}
+	s := serviceSupervisor{registration: r, link: link}
+	s.supervise(ctx)
+	return cmp.Or(s.refusal, cli.ExitSilently(r.code))
 }
 
 // maintain replaces each lease that has ended, until ctx ends.
@@ -255,7 +224,7 @@ func (r *registration) maintain(ctx context.Context) {
 		var err error
 		r.lease, err = send(ctx, r.cluster, r.grant())
 		if err != nil && ctx.Err() == nil {
-			r.report(err)
+			r.reportAttempt(err)
 			ctxtime.Sleep(ctx, pollEvery)
 		}
 	}
@@ -273,7 +242,7 @@ func (r *registration) keep(ctx context.Context) {
 		err := r.claim(alive, false)
 		ended := errors.Is(err, rpctypes.ErrLeaseNotFound) || alive.Err() != nil
 		if !ended {
-			r.report(err)
+			r.reportAttempt(err)
 		}
 		return ended, nil
 	})
@@ -332,6 +301,14 @@ func (r *registration) read(ctx context.Context) (*mvccpb.KeyValue, error) {
 		return nil, nil
 	}
 	return resp.Kvs[0], nil
+}
+
+// reportAttempt is report for the cluster's response to an attempt to register.
+func (r *registration) reportAttempt(result error) {
+	r.report(result)
+	if r.lockout.isFinal(&r.Flags, result) && len(r.lockedOut) == 0 {
+		r.lockedOut <- result
+	}
 }
 
 // report logs a change of the state: the reason why the service is not registered, or nil.

@@ -69,6 +69,37 @@ func TestHelperThatIgnoresSIGTERMDelaysTheExitOnlyForAWhile(t *testing.T) {
 	p.prints("the helper continues")
 }
 
+func TestSIGQUITWithoutACommandDeletesTheKey(t *testing.T) {
+	f := start(t, 1)
+	p := f.run("register k v --ttl 1h", "")
+	p.prints("registered k")
+	p.signal(syscall.SIGQUIT)
+	p.exits(0)
+	f.awaitValue(f.Client(), "")
+}
+
+func TestCommandThatOutlastsSIGQUITIsRegisteredAgain(t *testing.T) {
+	f := start(t, 1)
+	c := f.Client()
+	p := f.run("register k v --ttl 1h", `trap 'echo threads' QUIT; echo serving; while :; do sleep .1 & wait $!; done`)
+	p.prints("serving")
+	p.signal(syscall.SIGQUIT)
+	p.prints("threads")
+	f.awaitValue(c, "")
+	f.suspend(suspendedFile, "2m")
+	f.awaitValue(c, "v")
+}
+
+func TestRegisterWaitsForAServerWhoseShellDiedOfSIGQUIT(t *testing.T) {
+	f := start(t, 1)
+	p := f.run("register k v --ttl 1h", `ulimit -c 0; sh -c 'trap "" QUIT; echo serving; read line'; true`)
+	p.prints("serving")
+	p.signal(syscall.SIGQUIT)
+	f.suspend(restlessFile, "")
+	p.prints("exiting without them")
+	p.exits(131)
+}
+
 func TestOldInstanceLeavesItsSuccessorAlone(t *testing.T) {
 	f := start(t, 1)
 	c := f.Client()
@@ -177,6 +208,8 @@ func TestFirstRegistrationFails(t *testing.T) {
 	neverStarts("register k v --check true", cli.ExitNo)
 	neverStarts("register k v --check=", cli.ExitUsage)
 	neverStarts("register k v --check-interval 1", cli.ExitUsage)
+	neverStarts("register k v --check-failures 2", cli.ExitUsage)
+	neverStarts("register k v --check true --check-failures 0", cli.ExitUsage)
 	neverStarts("register k v --check true --check-timeout 0", cli.ExitUsage)
 	f.awaitValue(c, "permanent")
 	must(c.Delete(t.Context(), "k"))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"slices"
@@ -38,10 +39,12 @@ type Settings interface {
 type Restarter struct {
 	Enabled   bool
 	killAfter duration
+	splay     duration
 
 	wrapper
 	latest  atomic.Pointer[exec.Cmd] // from the last settings that were accepted; never started itself
-	changed chan struct{}            // signaled after an update of latest
+	refusal atomic.Pointer[error]    // of the login, while that refusal is final
+	changed chan struct{}            // signaled after an update of latest or refusal
 	link    *os.File                 // to an enclosing register, or nil
 	unacked int                      // the number of serviceStops that register has yet to echo
 }
@@ -51,18 +54,28 @@ func (r *Restarter) Bind(cmd *cobra.Command) {
 	r.killAfter.Duration = 30 * time.Second
 	cmd.Flags().BoolVar(&r.Enabled, "restart", false, "stop and restart COMMAND when its variables change")
 	cmd.Flags().Var(&r.killAfter, "kill-after", "with --restart: time until SIGKILL in a restart, or for processes that outlast COMMAND in a stop; 0 for no limit")
+	cmd.Flags().Var(&r.stopSignal, "stop-signal", "with --restart: the signal that stops COMMAND gracefully, in a restart and in place of SIGTERM; QUIT for nginx")
+	cmd.Flags().Var(&r.splay, "splay", "with --restart: wait a random time of up to this duration before a restart, so that instances don't restart together")
 }
 
 // CheckFlags refuses flags that would have no effect.
 func (r *Restarter) CheckFlags() error {
-	if r.killAfter.given && !r.Enabled {
+	switch {
+	case r.Enabled:
+	case r.killAfter.given:
 		return errors.New("--kill-after limits a restart: add --restart, or omit --kill-after")
+	case r.splay.given:
+		return errors.New("--splay delays a restart: add --restart, or omit --splay")
+	case r.stopSignal.name != "":
+		return errors.New("--stop-signal has no effect once COMMAND has replaced env: add --restart, or omit --stop-signal")
 	}
 	return nil
 }
 
-// Run supervises the command until the command exits by itself or after a signal. read returns the settings in scopes
-// at one revision, and may be called concurrently. An error before the first start is final, because the flags may be wrong.
+// Run supervises the command until the command exits by itself, after a signal or after a refused login. read returns the
+// settings in scopes at one revision, and may be called concurrently.
+//
+// An error before the first start is final, because the flags may be wrong.
 func (r *Restarter) Run(cmd *cobra.Command, flags *conn.Flags, scopes changeset.Selection, read func(context.Context, changeset.Store) (Settings, error)) (err error) {
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
@@ -90,11 +103,11 @@ func (r *Restarter) Run(cmd *cobra.Command, flags *conn.Flags, scopes changeset.
 	}
 	r.latest.Store(first)
 	r.changed = make(chan struct{}, 1)
-	r.catchSignals()
+	r.catchSignals(syscall.SIGQUIT)
 	go r.follow(ctx, c, scopes, load)
 	for again := true; again; {
 		if again, err = r.runLatest(); err != nil {
-			return err
+			return flags.ExplainRefusal(err)
 		}
 	}
 	return cli.ExitSilently(r.code)
@@ -104,10 +117,17 @@ func (r *Restarter) Run(cmd *cobra.Command, flags *conn.Flags, scopes changeset.
 // one revision, and an outage, a compaction or a restore can't hide a change.
 func (r *Restarter) follow(ctx context.Context, c *cluster, scopes changeset.Selection, load request[Settings]) {
 	var reported string
+	var login lockout
 	_ = c.await(ctx, scopes, func() (bool, error) {
 		ctxtime.Sleep(ctx, settleTime)
 		var next *exec.Cmd
 		settings, err := send(ctx, c, load)
+		if login.isFinal(c.flags, err) {
+			r.refusal.Store(new(err))
+			notify(r.changed)
+		} else {
+			r.refusal.Store(nil)
+		}
 		if err == nil {
 			next, err = settings.Command()
 		}
@@ -136,21 +156,23 @@ func (r *Restarter) runLatest() (again bool, err error) {
 	}
 	defer r.job.Close()
 	_, _ = r.link.Write([]byte{serviceStarted})
+	var due <-chan time.Time // the end of the wait of --splay
 	for r.exitedAt.IsZero() || r.relayed {
 		select {
 		case received := <-r.signals:
-			r.forward(received.(syscall.Signal))
+			r.pass(received.(syscall.Signal))
 		case code := <-r.job.Exited:
 			r.commandExited(code)
 		case <-r.job.CtrlC:
 			r.announceStop()
 		case <-r.changed:
-			if names := changedVariables(current.Env, r.latest.Load().Env); names != "" && !r.stopping {
-				r.logf("restarting the command after a change of %s", names)
-				r.announceStop()
-				r.signalJob(syscall.SIGTERM)
-				r.awaitJob()
-				return !r.stopping, nil
+			if due == nil && r.isOutdated(current) {
+				due = time.After(r.drawDelay())
+			}
+		case <-due:
+			due = nil
+			if r.isOutdated(current) { // the change may have been undone
+				return r.stopOutdated(current)
 			}
 		}
 	}
@@ -160,9 +182,51 @@ func (r *Restarter) runLatest() (again bool, err error) {
 	return false, nil
 }
 
+// pass forwards a signal. At a stop, it also tells an enclosing register, which can't know what --stop-signal means.
+func (r *Restarter) pass(received syscall.Signal) {
+	stops := r.isStop(received) && !r.stopping
+	r.forward(received)
+	if stops {
+		r.announceStop()
+	}
+}
+
+// isOutdated reports whether the running instance must be stopped. An instance that may be draining is left alone;
+// follow signals r.changed again at its next read.
+func (r *Restarter) isOutdated(current *exec.Cmd) bool {
+	if r.stopping || r.mayBeQuitting() {
+		return false
+	}
+	return r.refusal.Load() != nil || !slices.Equal(current.Env, r.latest.Load().Env)
+}
+
+// drawDelay returns this instance's wait before a restart.
+func (r *Restarter) drawDelay() time.Duration {
+	if r.splay.Duration == 0 {
+		return 0
+	}
+	delay := rand.N(r.splay.Duration).Truncate(time.Millisecond)
+	r.logf("waiting %v before the command is stopped (--splay)", delay)
+	return delay
+}
+
+// stopOutdated ends the running instance, and has the results of runLatest.
+func (r *Restarter) stopOutdated(current *exec.Cmd) (again bool, err error) {
+	if refusal := r.refusal.Load(); refusal != nil {
+		err = *refusal
+		r.logLockout()
+	} else {
+		r.logf("restarting the command after a change of %s", changedVariables(current.Env, r.latest.Load().Env))
+	}
+	r.announceStop()
+	r.signalJob(syscall.SIGTERM)
+	r.awaitJob()
+	return err == nil && !r.stopping, err
+}
+
 // awaitJob returns when all processes of a signaled command have exited, including its daemons.
 func (r *Restarter) awaitJob() {
-	due := syscall.SIGTERM
+	due := r.stopSignal.get()
 	var deadline <-chan time.Time
 	if r.killAfter.Duration > 0 {
 		deadline = time.After(r.killAfter.Duration)
@@ -175,9 +239,10 @@ func (r *Restarter) awaitJob() {
 			r.job.Signal(due)
 			r.job.SignalStrays(due, true)
 		case received := <-r.signals:
-			if received == syscall.SIGTERM || received == syscall.SIGINT { // the next instance needs no signal to reload
+			if r.isStop(received) { // the next instance needs no signal to reload
 				r.forward(received.(syscall.Signal))
 			}
+			r.stopping = r.stopping || received == syscall.SIGQUIT
 		case code := <-r.job.Exited:
 			r.commandExited(code)
 		case <-time.After(leftoverPollMax):

@@ -62,13 +62,22 @@ func (h *holder) waitBehind(ctx context.Context, at position) error {
 	}
 	err := h.cluster.awaitDeletion(limited, string(at.ahead.Key), at.ahead.CreateRevision)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: gave up after --wait %v behind %v", changeset.Text(h.name), h.wait.Duration, at))
+		return h.conflict(at, fmt.Errorf("%s is taken: gave up after --wait %v behind %v", changeset.Text(h.name), h.wait.Duration, at))
 	}
 	return err
 }
 
 func (h *holder) taken(at position) error {
-	return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: not waiting behind %v", changeset.Text(h.name), at))
+	return h.conflict(at, fmt.Errorf("%s is taken: not waiting behind %v", changeset.Text(h.name), at))
+}
+
+// conflict gives err the code of --conflict-exit-code. A key without a lease is no other host's turn: the key blocks
+// every run, which must not look like a success.
+func (h *holder) conflict(at position, err error) error {
+	if h.conflictCode == 0 && (at.first.Lease == 0 || at.ahead.Lease == 0) {
+		return cli.ExitWith(exitBusy, err)
+	}
+	return cli.ExitWith(int(h.conflictCode), err)
 }
 
 // String describes the preceding key and the holder, for a place that isn't the first.

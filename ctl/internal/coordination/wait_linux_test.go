@@ -17,6 +17,25 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
+func TestConflictExitCode(t *testing.T) {
+	f := start(t, 1)
+	const cron = "lock l --no-wait -E 0 --hold-for 1h"
+	f.run(cron, "exit 75").exits(75) // the command's own code
+	loser := f.run(cron, "echo ran")
+	loser.exits(0)
+	f.run("lock l --wait 0 --conflict-exit-code 9", "true").exits(9)
+	f.run("lock l -E 0", "true").exits(cli.ExitUsage)
+	f.run("lock l --no-wait -E 256", "true").exits(cli.ExitUsage)
+
+	must(f.Client().Put(t.Context(), "blocked/setting", "v"))
+	blocked := f.run("lock blocked --no-wait -E 0", "true")
+	blocked.prints("never expires")
+	blocked.exits(exitBusy)
+	if out := loser.output.String(); out != "" {
+		t.Errorf("the loser printed %q", out)
+	}
+}
+
 func TestWaitIsLimited(t *testing.T) {
 	f := start(t, 1)
 	first := f.run("lock l --wait 0", enter+"read line")

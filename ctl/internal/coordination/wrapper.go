@@ -25,6 +25,8 @@ type wrapper struct {
 	log     *logpipe.Writer // standard error, which must not block the supervision of the command
 	signals chan os.Signal
 
+	stopSignal stopSignal // the command gets this signal in place of SIGTERM
+
 	job      *platform.Job
 	exitedAt time.Time // of the command; zero until then
 	code     int       // the exit code, once the command has exited
@@ -32,8 +34,9 @@ type wrapper struct {
 	interrupted bool           // SIGINT was received
 	ctrlC       bool           // SIGINT came from the terminal, so the command's exit code is irrelevant
 	stopping    bool           // a signal has asked the job to end
-	terminated  bool           // the job got SIGTERM
+	terminated  bool           // the job got the stop signal
 	doubtful    syscall.Signal // the last SIGHUP or SIGQUIT, which many services survive
+	quitEnd     time.Duration  // a reading of uptime, until which SIGQUIT counts as a stop; 0 without that signal
 	reload      syscall.Signal // the last signal that only the command got
 	relayed     bool           // the SIGINT that this process sent to its own group has yet to arrive
 }
@@ -47,10 +50,10 @@ func (w *wrapper) findCommand(words []string) error {
 	return nil
 }
 
-// catchSignals defers the end of this process until endIfInterrupted.
-func (w *wrapper) catchSignals() {
+// catchSignals defers the end of this process until endIfInterrupted, also for the further signals.
+func (w *wrapper) catchSignals(further ...os.Signal) {
 	w.signals = make(chan os.Signal, 8)
-	signal.Notify(w.signals, cli.EndSignals()...)
+	signal.Notify(w.signals, append(cli.EndSignals(), further...)...)
 }
 
 // abandon returns the result for a signal that arrives before the command has started.
@@ -63,6 +66,7 @@ func (w *wrapper) abandon(s os.Signal) error {
 func (w *wrapper) startJob() (err error) {
 	w.exitedAt, w.terminated, w.doubtful, w.reload = time.Time{}, false, 0, 0 // of an earlier job
 	signal.Notify(w.signals, append(cli.EndSignals(), platform.JobSignals...)...)
+	passActivation(w.command)
 	w.job, err = platform.StartJob(w.command)
 	if err != nil {
 		return cli.StartError(err)
@@ -81,7 +85,8 @@ func (w *wrapper) commandExited(code int) {
 	}
 	// The calling script gets Ctrl-C only now, because its end would take the terminal from a command that continues,
 	// as an interactive program does. If this process was interrupted, the job's signal came from here.
-	if w.job.Interrupted() && !w.interrupted {
+	fromHere := w.interrupted || w.terminated && w.stopSignal.get() == syscall.SIGINT
+	if w.job.Interrupted() && !fromHere {
 		w.interrupted = true
 		w.ctrlC = true
 		w.stopping = true
@@ -97,10 +102,13 @@ func (w *wrapper) forward(received syscall.Signal) {
 		return
 	}
 	exited := !w.exitedAt.IsZero()
-	ending := received == syscall.SIGINT || received == syscall.SIGTERM
-	if received == syscall.SIGHUP || received == syscall.SIGQUIT {
+	ending := w.isStop(received)
+	if !ending && (received == syscall.SIGHUP || received == syscall.SIGQUIT) {
 		w.doubtful = received
 		ending = exited
+	}
+	if received == syscall.SIGQUIT {
+		w.quitEnd = uptime() + drainWait
 	}
 	if ending && exited && !w.stopping { // the signal cuts short the work of the remaining processes
 		w.code = cmp.Or(w.code, exitSignal+int(received))
@@ -114,16 +122,31 @@ func (w *wrapper) forward(received syscall.Signal) {
 			received = syscall.SIGTERM
 		}
 	}
-	if !exited && w.job.Reload(received) {
-		w.reload = received
-	} else if !draining {
+	if !draining {
 		w.signalJob(received)
 	}
 }
 
+// isStop reports whether a signal certainly asks the command to end.
+func (w *wrapper) isStop(s os.Signal) bool {
+	return s == syscall.SIGTERM || s == syscall.SIGINT || s == w.stopSignal.get()
+}
+
+// mayBeQuitting reports whether the command got SIGQUIT recently. nginx and PHP-FPM drain and exit at that signal, but a
+// JVM prints its threads and continues. Only time tells the two apart.
+func (w *wrapper) mayBeQuitting() bool { return uptime() < w.quitEnd }
+
+// signalJob sends a signal to the job's group, or to the command alone if the signal would kill a server's workers.
 func (w *wrapper) signalJob(s syscall.Signal) {
-	w.terminated = w.terminated || s == syscall.SIGTERM
-	w.job.Signal(s)
+	if s == syscall.SIGTERM || s == w.stopSignal.get() {
+		s = w.stopSignal.get()
+		w.terminated = true
+	}
+	if w.exitedAt.IsZero() && w.job.Reload(s) {
+		w.reload = s
+	} else {
+		w.job.Signal(s)
+	}
 }
 
 // endIfInterrupted flushes the log, and ends this process by SIGINT after Ctrl-C, as flock(1) does. After any other

@@ -44,6 +44,14 @@ type Job struct {
 // JobSignals are the signals to pass to a job, besides those that end a command gracefully.
 var JobSignals = []os.Signal{syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH}
 
+// StopSignals are the signals at which servers stop gracefully, by their names without "SIG".
+func StopSignals() map[string]syscall.Signal {
+	return map[string]syscall.Signal{
+		"TERM": syscall.SIGTERM, "INT": syscall.SIGINT, "QUIT": syscall.SIGQUIT, "HUP": syscall.SIGHUP,
+		"USR1": syscall.SIGUSR1, "USR2": syscall.SIGUSR2, "WINCH": syscall.SIGWINCH,
+	}
+}
+
 // outerGroupsVariable lists the process groups of the processes in whose jobs this process runs, as in
 // "watch -- holdfast lock". Such a process can't see that a nested job is stopped, so the nested job takes the terminal.
 const outerGroupsVariable = "_HOLDFAST_OUTER_GROUPS"

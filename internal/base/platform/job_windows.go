@@ -21,6 +21,11 @@ type Job struct {
 // JobSignals are the signals to pass to a job, besides those that end a command gracefully.
 var JobSignals []os.Signal
 
+// StopSignals has only the default signal, because Windows can send none.
+func StopSignals() map[string]syscall.Signal {
+	return map[string]syscall.Signal{"TERM": syscall.SIGTERM}
+}
+
 // StartJob starts cmd with this process's standard streams. A process can run only one job at a time.
 func StartJob(cmd *exec.Cmd) (*Job, error) {
 	handle, err := children()

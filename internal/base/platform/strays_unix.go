@@ -14,7 +14,7 @@ import (
 // left the session is a daemon. Strays stay descendants of this process, which adopts orphans. Only Linux can list them.
 type strays struct {
 	foreign    map[int]bool // the groups of earlier descendants, as in "holdfast lock ... > >(tee log)"
-	terminated map[int]bool // the groups that got SIGTERM
+	terminated map[int]bool // the groups that got a stop signal
 }
 
 // newStrays is called before the command starts.
@@ -51,17 +51,17 @@ func (j *Job) processes(daemons bool) []process {
 	})
 }
 
-// SignalStrays sends SIGKILL, SIGTERM or no signal (0) to the job's processes outside its group, and reports whether any
+// SignalStrays sends SIGKILL, a stop signal or no signal (0) to the job's processes outside its group, and reports whether any
 // such process remains. Daemons count only if daemons is set. The listing is slow, and can block.
 //
-// A second SIGTERM would interrupt a cleanup. So a group gets SIGTERM once, and only when no parent is left to pass it on.
+// A second stop signal would interrupt a cleanup. So a group gets that signal once, and only when no parent is left to pass it on.
 func (j *Job) SignalStrays(s syscall.Signal, daemons bool) (remain bool) {
 	for _, p := range j.processes(daemons) {
 		if p.group == j.group {
 			continue
 		}
 		remain = true
-		if s == syscall.SIGKILL || s == syscall.SIGTERM && p.parent == os.Getpid() && !j.terminated[p.group] {
+		if s == syscall.SIGKILL || s != 0 && p.parent == os.Getpid() && !j.terminated[p.group] {
 			j.terminated[p.group] = true
 			_ = syscall.Kill(-p.group, s)
 			_ = syscall.Kill(-p.group, syscall.SIGCONT) // the terminal may have stopped the group

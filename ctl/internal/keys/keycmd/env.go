@@ -27,9 +27,10 @@ const envHelp = `Run COMMAND with the keys below each PREFIX as environment vari
 All keys are read at one revision. COMMAND then replaces this process, and sees no later change.
 
 With --restart, env stays, and passes signals on as "holdfast register" does. After a change of
-the variables, COMMAND's processes get SIGTERM, and COMMAND starts again once all have exited.
-A stop also waits for all. An outage or a refused change leaves COMMAND running. If COMMAND
-exits by itself, so does env.
+the variables, COMMAND's processes get --stop-signal, and COMMAND starts again once all have
+exited. A stop also waits for all. An outage or a refused change leaves COMMAND running. If
+COMMAND exits by itself, so does env. If the login has been refused for ten seconds, env stops
+COMMAND and exits with 1, so that a supervisor can pass a new password.
 
 Whoever can write below PREFIX controls COMMAND, because many variables make a program load
 code. COMMAND also inherits this environment, except for the store's password or token.
@@ -62,6 +63,7 @@ func newEnv() *cobra.Command {
 		Long:  envHelp,
 		Example: `  holdfast env /app/ -- ./server
   holdfast env /app/ --restart -- ./server
+  holdfast env /app/ --restart --splay 30s --stop-signal QUIT -- ./server
   holdfast register services/web/web1 10.0.0.1:80 -- holdfast env /app/ --restart -- ./server
   holdfast env /shared/ /app/ --override PORT -- sh -c 'echo "$DB_HOST:$PORT"'   # /app/port wins`,
 		Args: f.checkArgs,

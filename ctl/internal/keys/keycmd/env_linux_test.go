@@ -1,6 +1,7 @@
 package keycmd
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -42,7 +43,23 @@ func TestEnvRefusals(t *testing.T) {
 	holdfast.Expect(t, "env a/ false", cli.ExitUsage, "no command follows")
 	holdfast.Expect(t, "env a/ -- /no/such/program", cli.ExitNoCommand)
 	if os.Getpagesize() == 4096 { // the limit for one variable is 32 pages
-		holdfast.Expect(t, "env large/ -- false", cli.ExitNotExecutable, "large/x")
+		holdfast.Expect(t, "env large/ -- false", cli.ExitNotExecutable, "large/x", "limit of 128.0 KiB for one variable")
+	}
+	holdfast.Expect(t, "env a/ --splay 1 -- false", cli.ExitUsage, "add --restart")
+	holdfast.Expect(t, "env a/ --stop-signal QUIT -- false", cli.ExitUsage, "add --restart")
+	holdfast.Expect(t, "env a/ --restart --stop-signal QUITE -- false", cli.ExitUsage, "write one of HUP, INT, QUIT")
+}
+
+// The keys are just below env's own limit, so with their terminators they exceed the highest limit of Linux.
+func TestEnvNamesTheLimitOfAllVariables(t *testing.T) {
+	c := start(t)
+	const keys = 64
+	for i := range keys {
+		name := fmt.Sprintf("k%02d", i)
+		must(c.Put(t.Context(), "many/"+name, strings.Repeat("x", environmentBytesMax/keys-len(name))))
+	}
+	if out := holdfast.Expect(t, "env many/ -- false", cli.ExitNotExecutable, "all variables", "ARG_MAX"); strings.Contains(out, "one variable") {
+		t.Errorf("the error names a limit that no key exceeds: %s", out)
 	}
 }
 

@@ -38,6 +38,9 @@ func isReserved(name string) bool {
 // environmentBytesMax is Linux's highest limit for an environment. It ends the read of a mistaken prefix early.
 const environmentBytesMax = 6 << 20
 
+// variablePagesMax is Linux's limit for one variable, in pages of memory.
+const variablePagesMax = 32
+
 // variables are the keys of all prefixes at one revision.
 type variables struct {
 	flags   *envFlags
@@ -51,6 +54,9 @@ type variable struct {
 	name  string
 	layer int // the index of the key's prefix
 }
+
+// bytes returns the size that the system counts.
+func (v variable) bytes() int { return len(v.name) + len("=") + len(v.Value) + len("\x00") }
 
 // foldName returns the same text for the names that this system treats as one variable.
 func foldName(name string) string {
@@ -164,13 +170,19 @@ func (v *variables) Try(ctx context.Context, program *exec.Cmd) error {
 	return nil
 }
 
+// sizeError names the limit for which the system has refused the variables.
 func (v *variables) sizeError() error {
-	var largest changeset.Entry
+	var largest variable
 	for _, candidate := range v.byName {
-		if cmp.Or(len(candidate.Value)-len(largest.Value), strings.Compare(candidate.Key, largest.Key)) > 0 {
-			largest = candidate.Entry
+		if cmp.Or(candidate.bytes()-largest.bytes(), strings.Compare(candidate.Key, largest.Key)) > 0 {
+			largest = candidate
 		}
 	}
-	return cli.ExitWith(cli.ExitNotExecutable, fmt.Errorf("the variables (%s) exceed this system's limit, which on Linux is 128 KiB for one variable: move large values, such as that of %s (%s), out of the prefix",
-		cli.BytesText(int64(v.bytes)), changeset.Text(largest.Key), cli.BytesText(int64(len(largest.Value)))))
+	key, size := changeset.Text(largest.Key), cli.BytesText(int64(largest.bytes()))
+	if limit := variablePagesMax * os.Getpagesize(); runtime.GOOS == "linux" && largest.bytes() > limit {
+		return cli.ExitWith(cli.ExitNotExecutable, fmt.Errorf("the variable of %s (%s with its name) exceeds this system's limit of %s for one variable: move the key out of the prefix",
+			key, size, cli.BytesText(int64(limit))))
+	}
+	return cli.ExitWith(cli.ExitNotExecutable, fmt.Errorf("the keys (%s) exceed this system's limit for all variables and arguments together, which \"getconf ARG_MAX\" prints: move large values, such as that of %s (%s), out of the prefix",
+		cli.BytesText(int64(v.bytes)), key, size))
 }
