@@ -42,6 +42,9 @@ var differences = []difference{{
 	`holdfast status`, `are split:`, `are in a split brain:`,
 	"The release's text lacked the usual name of the condition. The fields state and reason are unchanged.",
 }, {
+	`/sigquit/holdfast register `, `^exit 2$|^store gained .*`, `^exit 0$`,
+	"Without a command, the release crashed at SIGQUIT, and its key stayed listed until the lease expired.",
+}, {
 	`holdfast config show`, `^$`, `^out bootstrap-expect: .*`,
 	"The setting is new, and has its own line.",
 }}
