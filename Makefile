@@ -350,5 +350,5 @@ calibration: ## compare the simulator with real servers for each batching policy
 results-page: ## generate the results in docs/lab/benchmarks.md and README.md from bench/results.json, without measuring
 	$(GO) run ./bench/compare -render
 
-proto: ## generate the Go code of the lock and election services
-	cd internal/tools && $(GO) run ./protogen ../../server/api/v3lockpb ../../server/api/v3electionpb
+proto: ## generate the Go code of the lock, election and history services
+	cd internal/tools && $(GO) run ./protogen ../../server/api/v3lockpb ../../server/api/v3electionpb ../../server/api/historypb

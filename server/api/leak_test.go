@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -16,6 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/api/historypb"
 	"github.com/holdfast-db/holdfast/server/internal/activity"
 	"github.com/holdfast-db/holdfast/server/internal/token"
 )
@@ -315,7 +317,9 @@ func (w *storePair) openWatch(who string) {
 
 // request draws a request, and reports whether bob may send it.
 func (w *storePair) request() (method string, r proto.Message, allowed bool) {
-	switch w.rng.IntN(12) {
+	switch w.rng.IntN(14) {
+	case 12, 13:
+		return w.historyRequest()
 	case 0, 1:
 		q := w.rangeRequest()
 		return choose(w, pb.KV_Range_FullMethodName, pb.KV_RangeStream_FullMethodName), q, w.bob.keys(auth.Read, q.Key, q.RangeEnd)
@@ -337,6 +341,23 @@ func (w *storePair) request() (method string, r proto.Message, allowed bool) {
 		return pb.Auth_UserGet_FullMethodName, &pb.AuthUserGetRequest{Name: name}, name == "bob"
 	}
 	return w.adminRequest()
+}
+
+func (w *storePair) historyRequest() (method string, r proto.Message, allowed bool) {
+	key, end := w.span()
+	other, _ := w.span()
+	revision, mayRange, mayOther := int64(w.rng.IntN(8)), w.bob.keys(auth.Read, key, end), w.bob.keys(auth.Read, other, nil)
+	switch w.rng.IntN(4) {
+	case 0:
+		return historypb.History_Changes_FullMethodName, &historypb.ChangesRequest{Key: key, RangeEnd: end, Revision: revision, PrevKv: true}, mayRange
+	case 1:
+		last := &mvccpb.KeyValue{Key: other, ModRevision: revision, Version: 1}
+		return historypb.History_Changes_FullMethodName, &historypb.ChangesRequest{Key: key, RangeEnd: end, OlderThan: last}, mayRange && mayOther
+	case 2:
+		q := &historypb.AttributionsRequest{Keys: [][]byte{key, other}, Revision: revision}
+		return historypb.History_Attributions_FullMethodName, q, w.bob.keys(auth.Read, key, nil) && mayOther
+	}
+	return historypb.History_RevisionAt_FullMethodName, &historypb.RevisionAtRequest{Key: key, RangeEnd: end, Time: 1 + revision}, mayRange
 }
 
 func (w *storePair) adminRequest() (method string, r proto.Message, allowed bool) {
@@ -495,6 +516,16 @@ func (s *side) handle(ctx context.Context, method string, request proto.Message)
 		resp := &pb.LeaseKeepAliveResponse{ID: r.ID, Header: s.svc.headerNow()}
 		ttl, err := s.svc.keepAlive(ctx, new(renewingUser), r.ID)
 		resp.TTL = max(ttl, 0)
+		return resp, err
+	case *historypb.ChangesRequest:
+		return s.svc.Changes(ctx, r)
+	case *historypb.AttributionsRequest:
+		return s.svc.Attributions(ctx, r)
+	case *historypb.RevisionAtRequest:
+		resp, err := s.svc.RevisionAt(ctx, r)
+		if err == nil {
+			resp.Now = 0 // the two sides read the clock one after the other
+		}
 		return resp, err
 	case *pb.HashKVRequest:
 		return s.svc.HashKV(ctx, r)

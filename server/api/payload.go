@@ -7,8 +7,10 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/api/historypb"
 )
 
 // manyRows reports whether a request may read more than a few keys.
@@ -20,6 +22,8 @@ func manyRows(request any) bool {
 		return manyDeleted(r)
 	case *pb.TxnRequest:
 		return manyInOps(r.GetSuccess()) || manyInOps(r.GetFailure())
+	case *historypb.ChangesRequest, *historypb.AttributionsRequest:
+		return true
 	}
 	return false
 }
@@ -190,6 +194,8 @@ func payload(response any) int64 {
 			total += opPayload(op)
 		}
 		return total
+	case *historypb.ChangesResponse, *historypb.AttributionsResponse:
+		return int64(proto.Size(r.(proto.Message)))
 	case *pb.LeaseLeasesResponse:
 		return int64(len(r.GetLeases())) * keyBytes // nearly all of it rows
 	case *pb.LeaseTimeToLiveResponse:

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
+	"github.com/holdfast-db/holdfast/server/api/historypb"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
@@ -21,6 +22,7 @@ func Register(s grpc.ServiceRegistrar, svc *Service) {
 	pb.RegisterAuthServer(s, authServer{Service: svc})
 	v3lockpb.RegisterLockServer(s, lockServer{Service: svc})
 	v3electionpb.RegisterElectionServer(s, electionServer{Service: svc})
+	historypb.RegisterHistoryServer(s, historyServer{Service: svc})
 	s.RegisterService(&archiveService, svc)
 	s.RegisterService(&diagnosisService, svc)
 	healthpb.RegisterHealthServer(s, healthServer{health.NewServer(), svc}) // SERVING for the service "", like etcd
@@ -77,6 +79,11 @@ type maintenanceServer struct {
 
 func (s maintenanceServer) Snapshot(r *pb.SnapshotRequest, stream grpc.ServerStreamingServer[pb.SnapshotResponse]) error {
 	return s.Service.Snapshot(r, stream)
+}
+
+type historyServer struct {
+	historypb.UnsafeHistoryServer
+	*Service
 }
 
 type lockServer struct {

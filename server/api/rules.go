@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/member/auth"
 	"github.com/holdfast-db/holdfast/member/feed"
+	"github.com/holdfast-db/holdfast/server/api/historypb"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
@@ -65,6 +66,10 @@ var rules = map[string]rule{
 	pb.Maintenance_Snapshot_FullMethodName:   admins,
 	pb.Maintenance_MoveLeader_FullMethodName: admins,
 	pb.Maintenance_Downgrade_FullMethodName:  admins,
+
+	historypb.History_Changes_FullMethodName:      byRequest,
+	historypb.History_Attributions_FullMethodName: byRequest,
+	historypb.History_RevisionAt_FullMethodName:   byRequest,
 
 	feed.FullMethod: admins,
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/member/feed"
+	"github.com/holdfast-db/holdfast/server/api/historypb"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
@@ -141,6 +142,12 @@ func table(s *scene) []row {
 		{v3electionpb.Election_Resign_FullMethodName, "", quorum, quorum, reads(&v3electionpb.ResignRequest{Leader: deposed}, age[*v3electionpb.ResignResponse](s))},
 		{v3electionpb.Election_Leader_FullMethodName, "", quorum, quorum, reads(&v3electionpb.LeaderRequest{Name: deposed.Name}, leader)},
 		{v3electionpb.Election_Observe_FullMethodName, "", quorum, quorum, reads(&v3electionpb.LeaderRequest{Name: deposed.Name}, leader)},
+
+		{historypb.History_Changes_FullMethodName, "", quorum, quorum,
+			reads(&historypb.ChangesRequest{Key: key, Limit: 1}, func(r *historypb.ChangesResponse) any { return value(r.Changes[0].Kv) })},
+		{historypb.History_Attributions_FullMethodName, "", quorum, quorum,
+			reads(&historypb.AttributionsRequest{Keys: [][]byte{key}}, age[*historypb.AttributionsResponse](s))},
+		{historypb.History_RevisionAt_FullMethodName, "", quorum, quorum, reads(&historypb.RevisionAtRequest{Key: key}, age[*historypb.RevisionAtResponse](s))},
 
 		{feed.FullMethod, "", quorum, quorum, reads(wrapperspb.Bytes(feed.AppendFixed(nil, &feed.Request{})), s.feedEnd)},
 		{diagnosis.MembersMethod, "", member, memberAlone, sends(asJSON(struct{}{}))},

@@ -15,20 +15,24 @@ import (
 // by its monotonic reading, as tickers and deadlines do. So what a step of an hour
 // can do in a server is this list, and none of it decides about data.
 var wallClocks = map[string]string{
-	"server/internal/driver/published.go":      "a gauge that says, by its name, when history was compacted last",
-	"server/offline/datadir/etcd.go":           "the modification time of a file, compared only for equality with that of the same file",
-	"server/offline/datadir/etcd_v2_store.go":  "expiry times that etcd has stored, compared with each other",
-	"server/internal/metrics/report.go":        "a gauge of a certificate's expiry, which X.509 states in wall time",
-	"server/offline/revision.go":               "the first revision after a restore; a clock that is behind the backup gives a fixed raise instead",
-	"server/internal/token/date.go":            "dates a login for a later start: a step makes clients log in again, or gives a token one more TTL",
-	"server/internal/token/jwt.go":             "a JWT says in wall time when it ends (RFC 7519): a step makes clients log in again, or lets a token live on",
-	"internal/base/pki/authority.go":           "`holdfast cert` dates what it signs, as X.509 asks",
-	"server/internal/machine/machine_linux.go": "compares two file times, which have no monotonic reading",
-	"test/sick/client.go":                      "dates a test's requests, on the clock that a Java process shares",
-	"test/sick/trial.go":                       "reads those dates",
-	"torture/command.go":                       "a seed, printed",
-	"ctl/internal/archive/format.go":           "an archive dates its entries; their order comes from the log, and retention also needs the monotonic clock",
-	"ctl/internal/console/protobuf.go":         "shows a timestamp that Kubernetes has stored, and reads no clock",
+	"server/internal/driver/published.go":        "a gauge that says, by its name, when history was compacted last",
+	"server/offline/datadir/etcd.go":             "the modification time of a file, compared only for equality with that of the same file",
+	"server/offline/datadir/etcd_v2_store.go":    "expiry times that etcd has stored, compared with each other",
+	"server/internal/metrics/report.go":          "a gauge of a certificate's expiry, which X.509 states in wall time",
+	"server/offline/revision.go":                 "the first revision after a restore; a clock that is behind the backup gives a fixed raise instead",
+	"server/internal/token/date.go":              "dates a login for a later start: a step makes clients log in again, or gives a token one more TTL",
+	"server/internal/token/jwt.go":               "a JWT says in wall time when it ends (RFC 7519): a step makes clients log in again, or lets a token live on",
+	"internal/base/pki/authority.go":             "`holdfast cert` dates what it signs, as X.509 asks",
+	"server/internal/machine/machine_linux.go":   "compares two file times, which have no monotonic reading",
+	"test/sick/client.go":                        "dates a test's requests, on the clock that a Java process shares",
+	"test/sick/trial.go":                         "reads those dates",
+	"torture/command.go":                         "a seed, printed",
+	"ctl/internal/archive/format.go":             "an archive dates its entries; their order comes from the log, and retention also needs the monotonic clock",
+	"server/api/history.go":                      "turns \"10m ago\" into a time, which the command prints with the revision that it chose",
+	"ctl/internal/keys/changeset/attribution.go": "shows a recorded time, and reads no clock",
+	"ctl/internal/keys/changeset/moment.go":      "sends the time that a user has named, and reads no clock",
+	"ctl/internal/keys/changeset/point.go":       "rejects a time before 1970",
+	"ctl/internal/console/protobuf.go":           "shows a timestamp that Kubernetes has stored, and reads no clock",
 }
 
 // TestWallClock: nobody else does, and all of them still do.

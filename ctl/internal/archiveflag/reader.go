@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
@@ -89,9 +90,6 @@ func (r *Reader) Finish(err error) error {
 	return err
 }
 
-// futureMax is the amount by which the clocks of two machines may plausibly differ.
-const futureMax = time.Minute
-
 // CheckAge returns an error unless the archive has every write that is older than maxAge. A maxAge of 0 accepts any age.
 func (r *Reader) CheckAge(maxAge time.Duration, now time.Time) error {
 	_, end := r.Period(archive.Filter{})
@@ -99,7 +97,7 @@ func (r *Reader) CheckAge(maxAge time.Duration, now time.Time) error {
 	case maxAge == 0 || end == 0: // Err reports an archive without a restorable point
 	case end < archive.TimeOf(now.Add(-maxAge)):
 		return fmt.Errorf("the archive is complete only up to %v, which is more than %v ago: check the follower, and any job that copies the archive", end, maxAge)
-	case end > archive.TimeOf(now.Add(futureMax)):
+	case end > archive.TimeOf(now.Add(changeset.FutureMax)):
 		return fmt.Errorf("the archive ends in the future, at %v, so its age is unknown: check the clocks of the follower and this machine", end)
 	}
 	return nil
@@ -107,7 +105,7 @@ func (r *Reader) CheckAge(maxAge time.Duration, now time.Time) error {
 
 // Restore validates the target, replays the archive up to the target, and prints the warnings.
 func (r *Reader) Restore(t archive.Target) (*archive.Restored, error) {
-	latest := archive.TimeOf(time.Now().Add(futureMax))
+	latest := archive.TimeOf(time.Now().Add(changeset.FutureMax))
 	for _, s := range r.Spans() {
 		latest = max(latest, s.To.Received)
 	}

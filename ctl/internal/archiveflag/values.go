@@ -3,10 +3,10 @@ package archiveflag
 import (
 	"errors"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -38,36 +38,12 @@ type Time archive.Time
 
 // Set implements pflag.Value.
 func (t *Time) Set(text string) error {
-	at, err := parseTime(text)
-	if length, relative := strings.CutSuffix(text, " ago"); relative {
-		var d Duration
-		err = d.Set(length)
-		at = time.Now().Add(-time.Duration(d))
+	p, err := changeset.ParsePoint(text)
+	if err != nil || !p.IsTime() {
+		return errors.New("write " + changeset.TimeForms)
 	}
-	if err != nil || archive.TimeOf(at) <= 0 {
-		return errors.New(`write a time after 1970 in UTC or with a numeric zone, such as 2026-03-01T14:30:00Z or "2026-03-01 15:30:00+01", or "10m ago"`)
-	}
-	*t = Time(archive.TimeOf(at))
+	*t = Time(archive.TimeOf(p.LocalTime()))
 	return nil
-}
-
-// timeLayouts are the forms of RFC 3339, PostgreSQL and date(1). "@" stands for the zone.
-var timeLayouts = []string{
-	"2006-01-02T15:04:05@", "2006-01-02T15:04:05 @", "2006-01-02 15:04:05@", "2006-01-02 15:04:05 @",
-	"Mon Jan _2 15:04:05 @ 2006", "Mon Jan _2 03:04:05 PM @ 2006", "Mon _2 Jan 15:04:05 @ 2006", "Mon _2 Jan 2006 03:04:05 PM @",
-	"Mon, _2 Jan 2006 15:04:05 @",
-}
-
-// parseTime accepts no zone name but UTC and GMT, because names such as CST and IST have several meanings.
-func parseTime(text string) (at time.Time, err error) {
-	for _, layout := range timeLayouts {
-		for _, zone := range []string{"Z07:00", "Z0700", "Z07", "UTC", "GMT"} {
-			if at, err = time.Parse(strings.Replace(layout, "@", zone, 1), strings.TrimSpace(text)); err == nil {
-				return at, nil
-			}
-		}
-	}
-	return at, err
 }
 
 func (t *Time) String() string {
@@ -85,11 +61,11 @@ type Revision int64
 
 // Set implements pflag.Value.
 func (r *Revision) Set(text string) error {
-	v, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || v < 1 {
+	p, err := changeset.ParsePoint(text)
+	if err != nil || p.Revision < 1 {
 		return errors.New("write a revision of 1 or more")
 	}
-	*r = Revision(v)
+	*r = Revision(p.Revision)
 	return nil
 }
 

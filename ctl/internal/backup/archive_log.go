@@ -150,12 +150,12 @@ func changeLine(c *archive.Change) string {
 	if more := c.KeyCount() - auditKeysMax; more > 0 {
 		subjects = append(subjects, fmt.Sprintf("and %d more", more))
 	}
-	return fmt.Sprintf(auditColumns, c.Time, c.Revision, archiveflag.UserText(c.User), c.Operation, strings.Join(subjects, ", "))
+	return fmt.Sprintf(auditColumns, c.Time, c.Revision, changeset.UserText(c.User), c.Operation, strings.Join(subjects, ", "))
 }
 
 // writeChangeJSON writes one line. It streams the keys, because one change can have millions.
 func writeChangeJSON(w io.Writer, c *archive.Change) error {
-	user, exact := archiveflag.UserJSON(c.User)
+	user, exact := fileformat.UserJSON(c.User)
 	head, err := json.Marshal(struct {
 		archive.Point
 		User      json.RawMessage `json:"user"`

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
@@ -42,6 +45,9 @@ func (s *losingStream) SendMsg(m any) error {
 // connectAsEtcd3512 returns a client to which a member appears as etcd 3.5.12.
 func connectAsEtcd3512(t *testing.T, endpoints []string) *clientv3.Client {
 	version := func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		if strings.HasPrefix(method, "/holdfast.") {
+			return status.Error(codes.Unimplemented, "unknown service")
+		}
 		err := call(ctx, method, request, reply, conn, opts...)
 		if status, ok := reply.(*pb.StatusResponse); ok {
 			status.Version = "3.5.12"

@@ -147,6 +147,11 @@ func accessesOf(request any) []string {
 		return []string{fmt.Sprintf("read the keys of lease %016x", r.ID)}
 	case *pb.TxnRequest:
 		return txnAccesses(r)
+	case interface {
+		GetKey() []byte
+		GetRangeEnd() []byte
+	}: // a request for the history of keys
+		return []string{"read " + rangeText(r.GetKey(), r.GetRangeEnd())}
 	}
 	return nil
 }

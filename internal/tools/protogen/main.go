@@ -1,5 +1,5 @@
 // Command protogen generates the Go code of the services that etcd's api module
-// doesn't have: lock and election. It needs no protoc: the compiler is a library,
+// doesn't have: lock, election and history. It needs no protoc: the compiler is a library,
 // and the plugins are this module's tools.
 //
 //	make proto

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/server/api/historypb"
 )
 
 // This file gives the transient errors of reads, logins and streams a form that clients retry. Writes keep etcd's
@@ -33,6 +35,7 @@ var repeatable = []string{
 	pb.Auth_Authenticate_FullMethodName, pb.Auth_AuthStatus_FullMethodName,
 	pb.Auth_UserGet_FullMethodName, pb.Auth_UserList_FullMethodName,
 	pb.Auth_RoleGet_FullMethodName, pb.Auth_RoleList_FullMethodName,
+	historypb.History_Changes_FullMethodName, historypb.History_Attributions_FullMethodName, historypb.History_RevisionAt_FullMethodName,
 }
 
 // wronglyFinal reports whether err is transient, but clients would not retry it.

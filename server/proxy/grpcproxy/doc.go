@@ -74,7 +74,7 @@
 //
 // # Other services
 //
-// Lock and Election also use the namespace. Auth, maintenance, membership and health requests are
+// Lock, Election and History also use the namespace. Auth, maintenance, membership and health requests are
 // forwarded as raw bytes ([forwarder]). A namespace refuses most of them, and the revocation of
 // other clients' leases ([namespacedLeases]). MemberList returns the proxies ([clusterServer]), which
 // discover each other through keys ([resolver]).

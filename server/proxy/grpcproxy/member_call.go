@@ -45,7 +45,7 @@ func (c *memberCall) bind(m *steering.Member, method string) (release func() boo
 	case method == pb.Lease_LeaseKeepAlive_FullMethodName:
 		// A short lease would expire before the eviction.
 		return context.AfterFunc(m.Late(), end)
-	case method == pb.Watch_Watch_FullMethodName || method == pb.KV_Range_FullMethodName:
+	case method == pb.Watch_Watch_FullMethodName || method == pb.KV_Range_FullMethodName || strings.HasPrefix(method, "/holdfast.v1.History/"):
 		return context.AfterFunc(m.Evicted(), end) // these calls continue at another member
 	}
 	// The other calls would fail, although the member may only be busy with a long command.

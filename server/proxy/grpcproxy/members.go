@@ -4,6 +4,7 @@ import (
 	"context"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -17,10 +18,15 @@ type members struct {
 
 var _ keys = (*members)(nil)
 
-// Range retries on another member if a member is unavailable, because reads are safe to repeat.
-func (m *members) Range(ctx context.Context, r *pb.RangeRequest) (resp *pb.RangeResponse, err error) {
+func (m *members) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	return readWithRetry(ctx, m, m.client.Range, r)
+}
+
+// readWithRetry retries on another member if a member is unavailable, because reads are safe to repeat.
+func readWithRetry[Request any, Response interface{ GetHeader() *pb.ResponseHeader }](ctx context.Context, m *members,
+	call func(context.Context, Request, ...grpc.CallOption) (Response, error), r Request) (resp Response, err error) {
 	for range m.count() + 1 {
-		resp, err = m.client.Range(ctx, r)
+		resp, err = call(ctx, r)
 		if status.Code(err) != codes.Unavailable || ctx.Err() != nil {
 			break
 		}

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"sync"
 
+	"github.com/holdfast-db/holdfast/server/api/historypb"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
@@ -17,6 +18,7 @@ func knownMethods() map[string][]string {
 	known := map[string][]string{}
 	for _, file := range []protoreflect.FileDescriptor{
 		pb.File_rpc_proto, v3lockpb.File_v3lock_proto, v3electionpb.File_v3election_proto, healthpb.File_grpc_health_v1_health_proto,
+		historypb.File_holdfast_history_proto,
 	} {
 		for i := range file.Services().Len() {
 			service := file.Services().Get(i)

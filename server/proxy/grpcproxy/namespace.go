@@ -41,6 +41,19 @@ func (n namespace) addRange(key, end []byte) (from, to []byte) {
 	}
 }
 
+// translate adds the prefix to a key, and to the range end if there is one. Like a member, it rejects an empty key,
+// which would otherwise become the bare prefix.
+func (n namespace) translate(key, end *[]byte) error {
+	if len(*key) == 0 {
+		return rpctypes.ErrGRPCEmptyKey
+	}
+	if end == nil {
+		end = new([]byte)
+	}
+	*key, *end = n.addRange(*key, *end)
+	return nil
+}
+
 // end returns the first key after the namespace.
 func (n namespace) end() []byte {
 	end := []byte(n)
@@ -74,7 +87,7 @@ type namespaced struct {
 }
 
 func (k *namespaced) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	if err := k.add(&r.Key, &r.RangeEnd); err != nil {
+	if err := k.namespace.translate(&r.Key, &r.RangeEnd); err != nil {
 		return nil, err
 	}
 	resp, err := k.keys.Range(ctx, r)
@@ -83,7 +96,7 @@ func (k *namespaced) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRe
 }
 
 func (k *namespaced) RangeStream(ctx context.Context, r *pb.RangeRequest, send func(*pb.RangeStreamResponse) error) error {
-	if err := k.add(&r.Key, &r.RangeEnd); err != nil {
+	if err := k.namespace.translate(&r.Key, &r.RangeEnd); err != nil {
 		return err
 	}
 	return k.keys.RangeStream(ctx, r, func(part *pb.RangeStreamResponse) error {
@@ -93,7 +106,7 @@ func (k *namespaced) RangeStream(ctx context.Context, r *pb.RangeRequest, send f
 }
 
 func (k *namespaced) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	if err := k.add(&r.Key, nil); err != nil {
+	if err := k.namespace.translate(&r.Key, nil); err != nil {
 		return nil, err
 	}
 	resp, err := k.keys.Put(ctx, r)
@@ -102,7 +115,7 @@ func (k *namespaced) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse
 }
 
 func (k *namespaced) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-	if err := k.add(&r.Key, &r.RangeEnd); err != nil {
+	if err := k.namespace.translate(&r.Key, &r.RangeEnd); err != nil {
 		return nil, err
 	}
 	resp, err := k.keys.DeleteRange(ctx, r)
@@ -119,22 +132,9 @@ func (k *namespaced) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse
 	return resp, err
 }
 
-// add adds the prefix to a key, and to the range end if there is one. Like a member, it rejects an empty key, which
-// would otherwise become the bare prefix.
-func (k *namespaced) add(key, end *[]byte) error {
-	if len(*key) == 0 {
-		return rpctypes.ErrGRPCEmptyKey
-	}
-	if end == nil {
-		end = new([]byte)
-	}
-	*key, *end = k.namespace.addRange(*key, *end)
-	return nil
-}
-
 func (k *namespaced) addTxn(r *pb.TxnRequest) error {
 	for _, c := range r.Compare {
-		if err := k.add(&c.Key, &c.RangeEnd); err != nil {
+		if err := k.namespace.translate(&c.Key, &c.RangeEnd); err != nil {
 			return err
 		}
 	}
@@ -151,11 +151,11 @@ func (k *namespaced) addTxn(r *pb.TxnRequest) error {
 func (k *namespaced) addOp(op *pb.RequestOp) error {
 	switch {
 	case op.GetRequestRange() != nil:
-		return k.add(&op.GetRequestRange().Key, &op.GetRequestRange().RangeEnd)
+		return k.namespace.translate(&op.GetRequestRange().Key, &op.GetRequestRange().RangeEnd)
 	case op.GetRequestPut() != nil:
-		return k.add(&op.GetRequestPut().Key, nil)
+		return k.namespace.translate(&op.GetRequestPut().Key, nil)
 	case op.GetRequestDeleteRange() != nil:
-		return k.add(&op.GetRequestDeleteRange().Key, &op.GetRequestDeleteRange().RangeEnd)
+		return k.namespace.translate(&op.GetRequestDeleteRange().Key, &op.GetRequestDeleteRange().RangeEnd)
 	case op.GetRequestTxn() != nil:
 		return k.addTxn(op.GetRequestTxn())
 	}

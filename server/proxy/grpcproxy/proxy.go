@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/holdfast-db/holdfast/internal/base/tlsfiles"
+	"github.com/holdfast-db/holdfast/server/api/historypb"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 	"github.com/holdfast-db/holdfast/server/proxy/steering"
@@ -148,16 +149,15 @@ func (p *Proxy) Failed() <-chan error { return p.failed }
 func (p *Proxy) Addr() string { return p.port.listener.Addr().String() }
 
 // layers builds the stack of KV layers that the package comment describes.
-func (p *Proxy) layers() (top, uncached keys, err error) {
-	count := func() int { return len(p.client.Endpoints()) }
-	var k keys = &members{client: pb.NewKVClient(p.client.ActiveConnection()), latest: p.latest, count: count}
+func (p *Proxy) layers(bottom *members) (top, uncached keys, err error) {
+	var k keys = bottom
 	var minimum *latestRevision // nil unless reads are ordered
 	if p.config.Ordering {
 		if err := p.waitForRevision(k); err != nil {
 			return nil, nil, err
 		}
 		minimum = p.latest
-		k = &ordered{k, p.latest, count}
+		k = &ordered{k, p.latest, bottom.count}
 	}
 	n := namespace(p.config.Namespace)
 	p.inner = newInner(p.ctx, p.client, k, n)
@@ -196,11 +196,12 @@ func isDenied(err error) bool {
 
 // newGRPC creates the gRPC server and registers its services.
 func (p *Proxy) newGRPC() error {
-	top, uncached, err := p.layers()
+	conn, n := p.client.ActiveConnection(), namespace(p.config.Namespace)
+	bottom := &members{client: pb.NewKVClient(conn), latest: p.latest, count: func() int { return len(p.client.Endpoints()) }}
+	top, uncached, err := p.layers(bottom)
 	if err != nil {
 		return err
 	}
-	conn, n := p.client.ActiveConnection(), namespace(p.config.Namespace)
 	f := &interceptor{metrics: p.metrics, stopping: p.ctx}
 	if p.config.LogCalls {
 		f.log = p.config.Log
@@ -221,6 +222,7 @@ func (p *Proxy) newGRPC() error {
 	pb.RegisterLeaseServer(p.grpc, leases)
 	v3lockpb.RegisterLockServer(p.grpc, &lockServer{client: v3lockpb.NewLockClient(conn), namespace: n, cache: p.cache})
 	v3electionpb.RegisterElectionServer(p.grpc, &electionServer{client: v3electionpb.NewElectionClient(conn), namespace: n, cache: p.cache})
+	historypb.RegisterHistoryServer(p.grpc, &historyServer{client: historypb.NewHistoryClient(conn), members: bottom, namespace: n})
 	registerCluster(p.grpc, &clusterServer{members: pb.NewClusterClient(conn), advertise: p.config.AdvertiseURL, resolver: p.startResolver()})
 	return nil
 }

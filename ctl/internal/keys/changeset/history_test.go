@@ -12,13 +12,18 @@ import (
 
 func (f fixture) wantHistory(key string, upTo int64, limit int, want string) {
 	f.t.Helper()
-	if got := f.history(key, upTo, limit); got != want {
-		f.t.Errorf("history of %q up to %d, limit %d: got %q, want %q", key, upTo, limit, got, want)
+	replayed, served := f.history(key, upTo, limit), historyText(must(f.History(f.t.Context(), key, upTo, limit)))
+	if replayed != want || served != want {
+		f.t.Errorf("history of %q up to %d, limit %d: got %q by a replay and %q from the service, want %q", key, upTo, limit, replayed, served, want)
 	}
 }
 
+// history reads as from etcd.
 func (f fixture) history(key string, upTo int64, limit int) string {
-	h := must(f.History(f.t.Context(), key, upTo, limit))
+	return historyText(must(f.replayKey(f.t.Context(), key, upTo, limit)))
+}
+
+func historyText(h *History) string {
 	var words []string
 	for _, e := range h.Events {
 		if e.Deleted {
@@ -63,7 +68,9 @@ func TestHistory(t *testing.T) {
 	f.wantHistory("k2", 0, 0, "9=deleted 4=other compacted@4")
 	must(f.Client.Compact(t.Context(), 9))
 	f.wantHistory("k", 0, 2, "8=d compacted@9")
-	f.wantHistory("k2", 0, 0, "9=deleted compacted@9")
+	if got := f.history("k2", 0, 0); got != "9=deleted compacted@9" { // only a watch has a deletion at the compacted revision
+		t.Errorf("replay of k2: got %q", got)
+	}
 	f.wantHistory("never", 0, 0, "compacted@9")
 
 	for from, want := range map[int64]RevisionError{3: {Revision: 3, Oldest: 9}, 11: {Revision: 11, Latest: 10}} {

@@ -3,6 +3,7 @@ package changeset
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -68,6 +69,20 @@ func (s Scope) Bounds() (key, end string) {
 	return cmp.Or(s.Key, "\x00"), clientv3.GetPrefixRangeEnd(s.Key)
 }
 
+// Range is a key and a range end, as in a request. An empty End selects only Key.
+type Range struct{ Key, End string }
+
+// String names the range for a message.
+func (r Range) String() string {
+	switch r.End {
+	case "":
+		return Text(r.Key)
+	case "\x00":
+		return "all keys from " + Text(r.Key)
+	}
+	return fmt.Sprintf("the range [%s, %s)", Text(r.Key), Text(r.End))
+}
+
 // Has reports whether a key is in the scope.
 func (s Scope) Has(key string) bool {
 	return (key == s.Key || s.Prefix && strings.HasPrefix(key, s.Key)) && (s.matcher == nil || s.matcher.MatchString(key))
@@ -131,6 +146,15 @@ func (s Selection) Ranges() (ranges []Scope) {
 		}
 	}
 	return ranges
+}
+
+// Bounds returns disjoint ranges that cover the selection.
+func (s Selection) Bounds() (bounds []Range) {
+	for _, scope := range s.Ranges() {
+		key, end := scope.Bounds()
+		bounds = append(bounds, Range{key, end})
+	}
+	return bounds
 }
 
 // Hull returns the smallest key or prefix that covers the selection.

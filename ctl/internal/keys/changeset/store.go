@@ -60,13 +60,7 @@ func (s Store) get(ctx context.Context, key string, opts ...clientv3.OpOption) (
 	defer cancel()
 	resp, err := s.Client.Get(ctx, key, opts...)
 	if denied(err) {
-		what := Text(key)
-		if end := string(clientv3.OpGet(key, opts...).RangeBytes()); end == "\x00" {
-			what = "all keys from " + what
-		} else if end != "" {
-			what = fmt.Sprintf("the range [%s, %s)", what, Text(end))
-		}
-		err = fmt.Errorf("reading %s: %w", what, err)
+		err = fmt.Errorf("reading %v: %w", Range{key, string(clientv3.OpGet(key, opts...).RangeBytes())}, err)
 	}
 	return resp, err
 }

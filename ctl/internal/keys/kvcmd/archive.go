@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/fileformat"
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
@@ -119,14 +120,14 @@ type author struct {
 func (a *author) String() string {
 	text := fmt.Sprintf("revision %d, %v", a.Revision, a.Time)
 	if a.user != "" {
-		text += ", by " + archiveflag.UserText(a.user)
+		text += ", by " + changeset.UserText(a.user)
 	}
 	return text
 }
 
 // addTo adds the author's fields to a JSON object.
 func (a *author) addTo(o object) object {
-	user, exact := archiveflag.UserJSON(a.user)
+	user, exact := fileformat.UserJSON(a.user)
 	o["history"], o["revision"], o["time"], o["user"] = a.History, a.Revision, a.Time, user
 	if exact != nil {
 		o["user_base64"] = exact

@@ -9,7 +9,6 @@ import (
 	"text/tabwriter"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
-	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
@@ -76,7 +75,7 @@ func (h *archivedHistory) table(withHistories bool) string {
 	row("HISTORY", "REVISION", "TIME", "USER", "EVENT", "VALUE")
 	for i, a := range h.authors {
 		event, value := eventCells(h.Events, i)
-		row(a.History, fmt.Sprint(a.Revision), a.Time.String(), archiveflag.UserText(a.user), event, value)
+		row(a.History, fmt.Sprint(a.Revision), a.Time.String(), changeset.UserText(a.user), event, value)
 	}
 	table.Flush()
 	if h.More {

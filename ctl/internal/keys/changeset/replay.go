@@ -11,24 +11,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Event is a put or a deletion at revision Mod. A deletion has only Key and Mod.
-type Event struct {
-	Entry
-	Deleted bool
-}
+// This file reads a key's history from a server without the history service, with ranges and a watch.
 
-// History lists the changes of one key.
-type History struct {
-	Events   []Event // newest first
-	Revision int64   // the list is complete up to this revision
-	More     bool    // the limit cut off older events
-	// Compacted is the oldest readable revision, or 0 if nothing is compacted or More is set. The oldest event can be
-	// older: it is then the value that the key had at Compacted.
-	Compacted int64
-}
-
-// History returns the newest events of a key up to a revision (0: the latest), at most limit of them (0: all).
-func (s Store) History(ctx context.Context, key string, upTo int64, limit int) (*History, error) {
+// replayKey returns the newest events of a key up to a revision (0: the latest), at most limit of them (0: all).
+func (s Store) replayKey(ctx context.Context, key string, upTo int64, limit int) (*History, error) {
 	for floor := int64(0); ; {
 		resp, err := s.get(ctx, key, clientv3.WithRev(upTo))
 		if err != nil {
@@ -197,7 +183,7 @@ func (s Store) watch(parent context.Context, span replaySpan, each func(Event)) 
 func deliver(resp clientv3.WatchResponse, until int64, each func(Event)) bool {
 	for _, ev := range resp.Events {
 		if ev.Kv.ModRevision <= until {
-			each(Event{*entryOf(ev.Kv), ev.Type == clientv3.EventTypeDelete})
+			each(Event{Entry: *entryOf(ev.Kv), Deleted: ev.Type == clientv3.EventTypeDelete})
 		}
 		if ev.Kv.ModRevision >= until {
 			return true
