@@ -24,7 +24,7 @@
 // binary.
 //
 // The blocks of docs/tutorial.md and docs/recovery.md instead share one shell. There, a text block directly after an
-// sh block must match the output of the last command, apart from IDs, numbers and roles. In the tutorial's first part, a
+// sh block must match the output of the last command, apart from IDs, numbers, times and roles. In the tutorial's first part, a
 // command that ends in "# until Ctrl-C" must print each line of its text block, and the watch must print exactly the
 // events that the page shows.
 //

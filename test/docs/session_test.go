@@ -115,8 +115,8 @@ func (s *session) follow(st step) {
 	})
 }
 
-// varying matches IDs, numbers and roles.
-var varying = regexp.MustCompile(`\b([0-9a-f]{10,16}|\d+|leader|follower)\b`)
+// varying matches times, IDs, numbers and roles.
+var varying = regexp.MustCompile(`\b(\d{4}-\d\d-\d\dT[\d:.]+Z|[0-9a-f]{10,16}|\d+|leader|follower)\b`)
 
 // statusNote matches the notes on a pause, a change of leader and a slow disk, which status can add at any time on a busy machine.
 var statusNote = regexp.MustCompile(`\n+(\S+ was paused for|last change of leader:|notice for .*: slow disk: .*\n.*\n) .*`)

@@ -47,4 +47,7 @@ var differences = []difference{{
 }, {
 	`holdfast config show`, `^$`, `^out bootstrap-expect: .*`,
 	"The setting is new, and has its own line.",
+}, {
+	`holdfast kv history`, `^$`, `TIME (USER|-|root|unknown) |^json .*\.(time|user)\b.*`,
+	"The time and the user are new. The manual tells scripts to use JSON, where both are new fields.",
 }}

@@ -90,7 +90,7 @@ func TestLeadingZeros(t *testing.T) {
 		{"kv rollback", "to", "050", "50"},
 		{"kv rollback", "to", "0x50", "80"},
 		{"kv export", "revision", "0089", "89"},
-		{"kv diff", "from", "-010", "-10"},
+		{"kv export", "revision", "-010", "-10"},
 		{"kv diff", "to", "00", "0"},
 		{"kv import", "max-deletes", "012", "12"},
 		{"get", "limit", "100", "100"},

@@ -268,11 +268,14 @@ func TestKVCommandsReachPastCompaction(t *testing.T) {
 	f.await("2-5")
 	expectKV(t, "kv rollback /app/ --prefix --to 3"+alice, cli.ExitNo, "compacted")
 	expectKV(t, "kv history /app/old"+from, 0, "alice  delete", "create  before the base")
+	if out := expectKV(t, "kv history /app/ --prefix --from 3"+from, 0, "alice  /app/host  delete", "alice  /app/old   delete"); strings.Contains(out, "create") {
+		t.Errorf("changes up to --from are listed:\n%s", out)
+	}
 	expectKV(t, "kv diff /app/ --from 3"+from, 0, "delete /app/host (last change: revision 4", "by alice", "2 deletions")
 	expectKV(t, "kv diff /app/ --from 2 --to 3 -o json"+from, 0, `"user":"root"`, `"new":"db1"`)
 	expectRun(t, "archive log -o json --user alice --operation delete "+f.dir, 0, `{"key":"/app/old","type":"delete"}`)
 	expectKV(t, "kv rollback /other --to 3"+from, cli.ExitNo, "permission denied")
-	expectKV(t, "kv rollback /other --to-time "+before.String()+from, cli.ExitNo, "replace --to-time with --to 3 from now on")
+	expectKV(t, "kv rollback /other --to-time "+before.String()+from, cli.ExitNo, "replace the time with --to 3 from now on")
 	expectKV(t, "kv rollback /app/ --prefix --to-time "+before.String()+from, 0, "2 additions", "by alice")
 	expectRun(t, "get /app/host"+alice, 0, "db1")
 	expectKV(t, "kv rollback /app/host --to 3 --archive "+f.dir+" --endpoints "+servertest.Start(t, 1).Addr(0), cli.ExitNo, "never followed")

@@ -1,6 +1,7 @@
 package keycmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type getFlags struct {
 	conn.ClientFlags
 	etcdctlGet
 	prefix, keys, raw bool
+	lastChange        bool
 	revision, limit   int64
 }
 
@@ -38,10 +40,14 @@ not including, B. At a terminal, control codes are escaped, unless you pass --ra
 		Example: `  holdfast get greeting
   holdfast get config/pool --raw > pool.conf
   holdfast get --prefix /services/ -o json
+  holdfast get greeting --last-change  # with the time and the author
   holdfast get greeting --revision 2   # the value at revision 2`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if f.raw && (f.prefix || f.keys || f.fromKey || f.countOnly || len(args) == 2 || f.Output == "json" && cmd.Flags().Changed("output")) {
 				return errors.New("--raw prints only the bytes of one value: omit a range, --prefix, --keys-only and -o json, or omit --raw")
+			}
+			if f.lastChange && (f.raw || f.countOnly || f.valueOnly || f.Output == "fields") {
+				return errors.New("--last-change prints a table or JSON: omit --raw, --count-only, --print-value-only and -w fields, or omit --last-change")
 			}
 			if len(args) == 2 || len(args) == 0 && f.countOnly { // two keys are a range, as in etcdctl
 				return nil
@@ -55,6 +61,7 @@ not including, B. At a terminal, control codes are escaped, unless you pass --ra
 	cmd.Flags().BoolVar(&f.keys, "keys-only", false, "print keys without values")
 	cmd.Flags().BoolVar(&f.countOnly, "count-only", false, "print only the number of keys; without KEY, that of the whole store")
 	cmd.Flags().BoolVar(&f.raw, "raw", false, "print the exact bytes of the value, without a newline")
+	cmd.Flags().BoolVar(&f.lastChange, "last-change", false, "print a table that shows when and by whom each key was last changed")
 	cmd.Flags().Int64Var(&f.revision, "revision", 0, "read at this revision (0: the latest)")
 	cmd.Flags().Int64Var(&f.limit, "limit", 0, "maximum number of keys to print (0: all)")
 	cmd.Flags().AddFlagSet(f.flags())
@@ -88,6 +95,8 @@ func (f *getFlags) run(cmd *cobra.Command, args []string) error {
 		switch {
 		case err != nil:
 			return err
+		case f.lastChange && len(resp.Kvs) > 0:
+			return f.printLastChanges(ctx, changeset.Store{Client: c, Timeout: f.Timeout}, out, resp.Kvs, cmp.Or(max(f.revision, 0), resp.Header.Revision))
 		case f.raw && len(resp.Kvs) > 0:
 			_, err := cmd.OutOrStdout().Write(resp.Kvs[0].Value)
 			return err

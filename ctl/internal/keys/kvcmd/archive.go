@@ -20,7 +20,7 @@ type archiveFlags struct {
 }
 
 func (f *archiveFlags) bind(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.dir, "archive", "", "read the past from the continuous backup in `DIR`, which reaches past compaction and has times and users")
+	cmd.Flags().StringVar(&f.dir, "archive", "", "read the past from the continuous backup in `DIR`, which reaches past compaction")
 	archiveflag.BindHistory(cmd, &f.history)
 }
 
@@ -30,10 +30,8 @@ func (f *archiveFlags) open(cmd *cobra.Command) (err error) {
 		f.Reader, err = archiveflag.Open(cmd, f.dir)
 		return err
 	}
-	for _, name := range []string{"history", "from-time", "to-time"} {
-		if cmd.Flags().Changed(name) {
-			return usage("--%s needs a continuous backup: add --archive DIR", name)
-		}
+	if cmd.Flags().Changed("history") {
+		return usage("--history needs a continuous backup: add --archive DIR")
 	}
 	return nil
 }

@@ -41,9 +41,10 @@ type changeFlags struct {
 	dryRun, steps, leased, all, yes bool
 	onlyMissing                     bool // of a rollback
 	maxDeletes                      uint
-	archived                        archived // set by the time the plan is made
-	remarks                         []string // likewise; warnings that need no confirmation
-	fixedPoint                      string   // the flags that replace --to-time when the command is repeated
+	archived                        archived       // set by the time the plan is made
+	source                          rollbackSource // likewise
+	remarks                         []string       // likewise; warnings that need no confirmation
+	fixedPoint                      string         // the flags that replace a time when the command is repeated
 }
 
 func (f *changeFlags) bind(cmd *cobra.Command) {
@@ -67,11 +68,17 @@ func (f *changeFlags) run(cmd *cobra.Command, t target, plan func(context.Contex
 		status.Show("reading keys", false)
 		p, err := plan(ctx, s)
 		status.Clear()
+		if f.source.chosen != "" {
+			fmt.Fprintln(cmd.ErrOrStderr(), f.source.chosen)
+		}
 		if err != nil {
 			return &applyError{err: err, fixedPoint: f.fixedPoint}
 		}
+		if t.Rollback {
+			t.Source = fmt.Sprintf("revision %d", f.source.revision)
+		}
 		hazards := t.Hazards(p, f.all)
-		r := report{plan: p, archived: f.archived, dryRun: f.dryRun, steps: f.steps, warnings: slices.Concat(f.remarks, hazards)}
+		r := report{plan: p, to: f.source.revision, archived: f.archived, dryRun: f.dryRun, steps: f.steps, warnings: slices.Concat(f.remarks, hazards)}
 		for _, warning := range r.warnings {
 			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s\n", warning)
 		}
@@ -171,7 +178,7 @@ func (e *applyError) nextStep() (advice string) {
 		advice = "Repeat the command to write the other keys."
 	}
 	if e.fixedPoint != "" { // a time such as "10m ago" has moved
-		return strings.TrimSpace("To return to the same point, replace --to-time with " + e.fixedPoint + " from now on. " + advice)
+		return strings.TrimSpace("To return to the same point, replace the time with " + e.fixedPoint + " from now on. " + advice)
 	}
 	return advice
 }

@@ -58,7 +58,7 @@ func TestAdviceToRepeatNamesThePoint(t *testing.T) {
 	plan := &changeset.Plan{Changes: []changeset.Change{{Key: "a"}, {Key: "b"}}}
 	for _, cause := range []error{errors.New("interrupted by a signal"), &changeset.UnknownError{Changes: 1}, &changeset.ConflictError{}} {
 		text := (&applyError{err: cause, Result: changeset.Result{Applied: 1}, plan: plan, fixedPoint: "--to 41"}).Error()
-		if _, after, _ := strings.Cut(text, "replace --to-time with --to 41"); !strings.Contains(after, "epeat") {
+		if _, after, _ := strings.Cut(text, "replace the time with --to 41"); !strings.Contains(after, "epeat") {
 			t.Errorf("the advice to repeat doesn't follow the revision:\n%s", text)
 		}
 	}

@@ -20,10 +20,10 @@ func NewCommand() *cobra.Command {
 		Use:   "kv <subcommand>",
 		Short: "Show keys' history; compare, roll back, export, import, copy and rename keys",
 		Long: `Show the history of keys, and compare, roll back, export, import, copy and rename them.
-These commands use only etcd's API, so they also work against etcd, with the permissions
-of their user.`,
-		Example: `  holdfast kv history /app/db/host
-  holdfast kv rollback /app/ --prefix --to 41 --max-deletes 5
+These commands need only the permissions for their keys. They also work against etcd, which
+records no times or authors.`,
+		Example: `  holdfast kv history /app/ --prefix
+  holdfast kv rollback /app/ --prefix --to "10m ago" --max-deletes 5
   holdfast kv export /app/ -o yaml > app.yaml`,
 	}
 	cmd.AddCommand(newHistory(), newDiff(), newRollback(), newExport(), newImport(), newCopy(), newMove())

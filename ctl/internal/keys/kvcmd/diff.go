@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
-	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/safeguard"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -20,7 +19,8 @@ type diff struct {
 	conn.ClientFlags
 	archive  archiveFlags
 	patterns patterns
-	from, to archive.Target
+	prefix   bool
+	from, to point
 
 	out     *cli.Printer
 	authors authors
@@ -32,31 +32,31 @@ type diff struct {
 func newDiff() *cobra.Command {
 	d := diff{changes: tally{}}
 	cmd := &cobra.Command{
-		Use:   "diff PREFIX... --from REV",
-		Short: "Compare prefixes or a pattern at two revisions",
-		Long: `Compare prefixes or a pattern at two revisions, and print a line diff of each value that
+		Use:   "diff PREFIX... --from POINT",
+		Short: "Compare prefixes or a pattern at two points",
+		Long: `Compare prefixes or a pattern at two points, and print a line diff of each value that
 differs. A long line is shortened to its changes and the text around them. Binary values are
 compared as hex dumps. With -o json, each key is one line with both values in full.
 
 With --archive, each key also has the time and user of its last change. The cluster is then
-needed only to compare with the latest revision.` + patternHelp,
-		Example: `  holdfast kv diff /app/ --from 41
+needed only to compare with the latest revision.` + pointHelp + patternHelp,
+		Example: `  holdfast kv diff /app/ --prefix --from "10m ago"
+  holdfast kv diff /app/ --from 41
   holdfast kv diff /app/ /flags/ --from 41 --to 57 -o json
   holdfast kv diff --pattern '/app/*/db/' --from 41
-  holdfast kv diff /app/ --from-time "7d ago" --archive /var/backups/archive`,
+  holdfast kv diff /app/ --from "7d ago" --archive /var/backups/archive`,
 	}
 	d.Bind(cmd)
 	d.patterns.bind(cmd)
 	d.archive.bind(cmd)
-	cmd.Flags().Int64Var(&d.from.Revision, "from", 0, "the revision to compare from (required, or --from-time)")
-	cmd.Flags().Int64Var(&d.to.Revision, "to", 0, "the revision to compare to (0: the latest)")
-	cmd.Flags().Var((*archiveflag.Time)(&d.from.Time), "from-time", "with --archive: the time to compare from: "+archiveflag.TimeForms)
-	cmd.Flags().Var((*archiveflag.Time)(&d.to.Time), "to-time", "with --archive: the time to compare to")
+	d.from.bind(cmd, "from", "the `POINT` to compare from (required)")
+	d.to.bind(cmd, "to", "the `POINT` to compare to (default: the latest revision)")
+	cmd.Flags().BoolVar(&d.prefix, "prefix", true, "compare all keys that begin with an argument; --prefix=false compares single keys")
 	cmd.RunE = cli.Run(d.run)
 	return cmd
 }
 
-const missingFrom = "--from needs a revision of 1 or more: holdfast kv history KEY lists revisions"
+const missingFrom = `--from needs a revision of 1 or more, or a time such as "10m ago": holdfast kv history KEY lists both`
 
 // adviceForTwo returns the command lines that compare a with b, instead of two revisions.
 func (d *diff) adviceForTwo(cmd *cobra.Command, a, b string) string {
@@ -76,14 +76,12 @@ func (d *diff) run(cmd *cobra.Command, args []string) (err error) {
 	switch {
 	case err != nil:
 		return err
-	case len(args) == 2 && !cmd.Flags().Changed("from") && d.from.Time == 0:
+	case len(args) == 2 && d.from.setBy == "":
 		return usage("%s\n%s", missingFrom, d.adviceForTwo(cmd, args[0], args[1]))
-	case d.from.Revision < 1 && d.from.Time == 0:
+	case d.from.isZero():
 		return usage(missingFrom)
-	case d.to.Revision < 0:
-		return usage("--to must not be negative")
 	}
-	keys, err := d.patterns.selection(args, true)
+	keys, err := d.patterns.selection(args, d.prefix)
 	if err != nil {
 		return err
 	}
@@ -113,9 +111,11 @@ func (d *diff) run(cmd *cobra.Command, args []string) (err error) {
 
 // compareLive prints the changes between two revisions of the cluster, and returns these revisions.
 func (d *diff) compareLive(cmd *cobra.Command, keys changeset.Selection) (from, to int64, err error) {
-	from = d.from.Revision
 	err = withStore(cmd, &d.Flags, func(ctx context.Context, s changeset.Store) (err error) {
-		if to, err = s.Diff(ctx, keys, from, d.to.Revision, d.print); err != nil {
+		if from, to, err = spanForReading(ctx, cmd, s, keys, &d.from, &d.to); err != nil {
+			return err
+		}
+		if to, err = s.Diff(ctx, keys, from, to, d.print); err != nil {
 			return err
 		}
 		unchanged := d.empty
@@ -134,14 +134,14 @@ func (d *diff) compareLive(cmd *cobra.Command, keys changeset.Selection) (from, 
 
 // compareArchived prints the changes since a point of the archive, and returns the two revisions.
 func (d *diff) compareArchived(cmd *cobra.Command, keys changeset.Selection) (from, to int64, err error) {
-	before, start, err := d.archive.read(keys, d.from, false)
+	before, start, err := d.readArchived(cmd, keys, &d.from)
 	if err != nil {
 		return 0, 0, err
 	}
 	for _, e := range before {
 		d.found(e.Key)
 	}
-	if d.to == (archive.Target{}) {
+	if d.to.isZero() {
 		err = withStore(cmd, &d.Flags, func(ctx context.Context, s changeset.Store) (err error) {
 			if d.authors, err = d.archive.liveAuthors(ctx, s, keys, start); err == nil {
 				to, err = s.DiffSince(ctx, keys, before, d.print)
@@ -150,7 +150,7 @@ func (d *diff) compareArchived(cmd *cobra.Command, keys changeset.Selection) (fr
 		})
 		return start.Revision, to, err
 	}
-	after, end, err := d.archive.read(keys, d.to, false)
+	after, end, err := d.readArchived(cmd, keys, &d.to)
 	if err == nil {
 		d.authors, err = d.archive.authors(keys, start, end)
 	}
@@ -158,6 +158,16 @@ func (d *diff) compareArchived(cmd *cobra.Command, keys changeset.Selection) (fr
 		err = changeset.DiffEntries(before, after, d.print)
 	}
 	return start.Revision, end.Revision, err
+}
+
+// readArchived returns the archive's keys at a point, and names the revision of a time.
+func (d *diff) readArchived(cmd *cobra.Command, keys changeset.Selection, p *point) ([]changeset.Entry, archive.Point, error) {
+	target := p.target()
+	entries, at, err := d.archive.read(keys, target, false)
+	if err == nil && p.IsTime() {
+		fmt.Fprintln(cmd.ErrOrStderr(), p.chosen(at.Revision, target.Time.String()))
+	}
+	return entries, at, err
 }
 
 func (d *diff) found(key string) {

@@ -4,83 +4,122 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
+	"maps"
 	"strconv"
-	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keys/changeset"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys/fileformat"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
+// history is the command "kv history".
+type history struct {
+	conn.ClientFlags
+	archive  archiveFlags
+	patterns patterns
+	prefix   bool
+	from, to point
+	limit    int
+
+	out  *cli.Printer
+	keys changeset.Selection
+}
+
 func newHistory() *cobra.Command {
-	var f conn.ClientFlags
-	var limit int
-	var to int64
-	var past archiveFlags
+	var c history
 	cmd := &cobra.Command{
-		Use:   "history KEY",
-		Short: "List the changes of a key, including deletions",
-		Long: `List the changes of a key, newest first, including deletions and the values before them.
+		Use:   "history KEY...",
+		Short: "List the changes of keys, with their times and authors",
+		Long: `List the changes of keys, prefixes or a pattern, newest first, including deletions and the
+values before them. Each change has its time and its user, or the lease that expired. Both are
+"unknown" for a change that the cluster hasn't recorded, such as an imported change. Against
+etcd, the command lists only single keys, without times and users.
+
 The last line says where compaction or --limit cuts the list off. The table shortens a long
 value to the part where it first differs from the previous one; -o json has values in full.
-
-With --archive, the command reads only the archive, and adds each change's time and user.`,
+With --archive, the command reads only the archive.` + pointHelp + patternHelp,
 		Example: `  holdfast kv history /app/db/host
+  holdfast kv history /app/ --prefix --from "10m ago"
   holdfast kv history /app/db/host --limit 0 -o json`,
-		Args: cli.ExactArgs(1),
+		RunE: cli.Run(c.run),
 	}
-	f.Bind(cmd)
-	past.bind(cmd)
-	cmd.Flags().IntVar(&limit, "limit", 100, "maximum number of changes to list (0: all)")
-	cmd.Flags().Int64Var(&to, "to", 0, "list the changes up to this revision (0: the latest)")
-	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
-		switch {
-		case err != nil:
-			return err
-		case args[0] == "":
-			return errEmptyKey
-		case limit < 0 || to < 0:
-			return usage("--limit and --to must not be negative")
-		}
-		if err := past.open(cmd); err != nil {
-			return err
-		}
-		if past.Reader != nil {
-			return past.printHistory(out, args[0], to, limit)
-		}
-		return withStore(cmd, &f.Flags, func(ctx context.Context, s changeset.Store) error {
-			h, err := s.History(ctx, args[0], to, limit)
-			if err != nil {
-				return err
-			}
-			return printHistory(out, args[0], h)
-		})
-	})
+	c.Bind(cmd)
+	c.patterns.bind(cmd)
+	c.archive.bind(cmd)
+	c.from.bind(cmd, "from", "list only the changes after this `POINT`")
+	c.to.bind(cmd, "to", "list the changes up to this `POINT` (default: the latest revision)")
+	cmd.Flags().BoolVar(&c.prefix, "prefix", false, "list the changes of all keys that begin with a KEY")
+	cmd.Flags().IntVar(&c.limit, "limit", 100, "maximum number of changes to list (0: all)")
 	return cmd
 }
 
-func printHistory(out *cli.Printer, key string, h *changeset.History) (err error) {
-	if out.JSON {
-		err = out.Print(historyObject(key, h), "")
-	} else if len(h.Events) > 0 {
-		err = printEvents(out.W, h)
-	}
-	switch {
-	case err != nil || len(h.Events) > 0:
+func (c *history) run(cmd *cobra.Command, args []string) (err error) {
+	if c.out, err = cli.NewPrinter(cmd.OutOrStdout(), c.Output); err != nil {
 		return err
-	case h.Compacted != 0:
-		return fmt.Errorf("no such key in the remaining history: changes before revision %d are compacted", h.Compacted)
 	}
-	return errors.New("no such key at any revision up to " + strconv.FormatInt(h.Revision, 10))
+	if c.keys, err = c.patterns.selection(args, c.prefix); err != nil {
+		return err
+	}
+	if c.limit < 0 {
+		return usage("--limit must not be negative")
+	}
+	if err := c.archive.open(cmd); err != nil {
+		return err
+	}
+	if c.archive.Reader != nil {
+		return c.printArchived()
+	}
+	return withStore(cmd, &c.Flags, func(ctx context.Context, s changeset.Store) error { return c.printLive(ctx, cmd, s) })
 }
 
-func historyObject(key string, h *changeset.History) object {
+// oneKey reports whether the selection is a single key, whose name the output needn't repeat.
+func (c *history) oneKey() bool { return len(c.keys) == 1 && !c.keys[0].Prefix }
+
+func (c *history) printLive(ctx context.Context, cmd *cobra.Command, s changeset.Store) (err error) {
+	status := cli.NewStatusLine(cmd.ErrOrStderr())
+	q := changeset.Query{Ranges: c.keys.Bounds(), Match: c.keys.Index().Has, Limit: c.limit}
+	q.Progress = func(events int) { status.Show("read "+count(events, "change"), false) }
+	if q.After, q.UpTo, err = spanForReading(ctx, cmd, s, c.keys, &c.from, &c.to); err != nil {
+		return err
+	}
+	h, err := s.Changes(ctx, q)
+	status.Clear()
+	switch {
+	case errors.Is(err, changeset.ErrNoTimes):
+		return errors.New("the server can't list the changes of a prefix, because it is etcd or an older Holdfast: pass single keys, or use holdfast kv diff")
+	case err != nil:
+		return err
+	case q.After >= h.Compacted:
+		h.Compacted = 0 // no listed revision is compacted
+	}
+	if c.out.JSON {
+		err = c.out.Print(c.object(h, q.After), "")
+	} else if len(h.Events) > 0 {
+		err = c.out.Print(nil, "%s%s", c.liveTable(h), cutOff(h))
+	}
+	if err != nil || len(h.Events) > 0 {
+		return err
+	}
+	return c.noChanges(h, q.After)
+}
+
+// noChanges returns the error for an empty list.
+func (c *history) noChanges(h *changeset.History, after int64) error {
+	advice := adviceForEmpty(c.keys[0])
+	switch {
+	case after != 0 && h.Compacted == 0:
+		return fmt.Errorf("no change after revision %d and up to revision %d: pass an earlier --from, or %s", after, h.Revision, advice)
+	case h.Compacted != 0:
+		return fmt.Errorf("no such key in the remaining history (changes before revision %d are compacted): %s", h.Compacted, advice)
+	}
+	return fmt.Errorf("no such key at any revision up to %d: %s", h.Revision, advice)
+}
+
+// object returns the history for JSON. after is the revision of --from, or 0.
+func (c *history) object(h *changeset.History, after int64) object {
 	events := []object{}
 	for _, e := range h.Events {
 		o := object{"revision": e.Mod, "type": "delete"}
@@ -90,75 +129,45 @@ func historyObject(key string, h *changeset.History) object {
 		if e.Lease != 0 {
 			o["lease"] = strconv.FormatInt(e.Lease, 16)
 		}
+		if h.Attributed {
+			maps.Copy(o, fileformat.AttributionJSON(e.Attribution))
+		}
+		if !c.oneKey() {
+			o.with("key", e.Key)
+		}
 		events = append(events, o)
 	}
-	return object{"revision": h.Revision, "events": events, "more": h.More, "compact_revision": h.Compacted}.with("key", key)
+	o := object{"revision": h.Revision, "events": events, "more": h.More, "compact_revision": h.Compacted}
+	if after != 0 {
+		o["from_revision"] = after
+	}
+	if c.oneKey() {
+		o.with("key", c.keys[0].Key)
+	}
+	return o
 }
 
-func printEvents(w io.Writer, h *changeset.History) error {
-	var b strings.Builder
-	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "REVISION\tEVENT\tVALUE")
-	for i, e := range h.Events {
-		event, value := eventCells(h.Events, i)
-		fmt.Fprintf(table, "%d\t%s\t%s\n", e.Mod, event, value)
+func (c *history) liveTable(h *changeset.History) string {
+	if !h.Attributed {
+		return eventTable(h.Events, !c.oneKey(), "REVISION", func(i int) string { return fmt.Sprint(h.Events[i].Mod) })
 	}
-	table.Flush()
+	return eventTable(h.Events, !c.oneKey(), "TIME\tUSER\tREVISION", func(i int) string {
+		when, user := h.Events[i].Cells()
+		return fmt.Sprintf("%s\t%s\t%d", when, user, h.Events[i].Mod)
+	})
+}
+
+// cutOff returns the line that says why a list of events ends, or "".
+func cutOff(h *changeset.History) string {
 	switch oldest := h.Events[len(h.Events)-1].Mod; {
+	case h.Split:
+		return fmt.Sprintf("Revision %d has more changes: pass a higher --limit. For older revisions, pass --to %d.\n", oldest, oldest-1)
 	case h.More:
-		fmt.Fprintf(&b, "Older changes exist: pass --to %d, or a higher --limit.\n", oldest-1)
+		return fmt.Sprintf("Older changes exist: pass --to %d, or a higher --limit.\n", oldest-1)
 	case oldest < h.Compacted:
-		fmt.Fprintf(&b, "Other changes before revision %d are compacted. To refer to the oldest value, use revision %[1]d.\n", h.Compacted)
+		return fmt.Sprintf("Other changes before revision %d are compacted. To refer to the oldest value, use revision %[1]d.\n", h.Compacted)
 	case h.Compacted != 0:
-		fmt.Fprintf(&b, "Changes before revision %d are compacted.\n", h.Compacted)
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// eventCells returns the kind and the value of event i, for a table.
-func eventCells(events []changeset.Event, i int) (event, value string) {
-	e := events[i]
-	event, value = "update", shortened(e.Value, neighbor(events, i))
-	if e.Deleted {
-		event, value = "delete", ""
-	} else if e.Version == 1 {
-		event = "create"
-	}
-	if e.Lease != 0 {
-		event += fmt.Sprintf(" (lease %x)", e.Lease)
-	}
-	return event, value
-}
-
-// neighbor returns the value that event i replaced. The oldest value is compared with the value that replaced it.
-func neighbor(events []changeset.Event, i int) string {
-	for _, e := range events[i+1:] {
-		if !e.Deleted {
-			return e.Value
-		}
-	}
-	for _, e := range slices.Backward(events[:i]) {
-		if !e.Deleted {
-			return e.Value
-		}
+		return fmt.Sprintf("Changes before revision %d are compacted.\n", h.Compacted)
 	}
 	return ""
-}
-
-// shortened returns a value for one line of a table. The excerpt of a long value has its first difference from other.
-func shortened(value, other string) string {
-	const width, lead = 80, 30 // bytes in all, and before the difference
-	if len(value) <= width {
-		return changeset.Text(value)
-	}
-	start, before, after := 0, "", ""
-	if same, _ := changeset.CommonEnds(value, other); value != other && same > width-lead {
-		start, before = changeset.CharacterStart(value, same-lead), "..."
-	}
-	end := changeset.CharacterStart(value, start+width)
-	if end < len(value) {
-		after = "..."
-	}
-	return fmt.Sprintf("%s%s%s (%d bytes)", before, changeset.Text(value[start:end]), after, len(value))
 }

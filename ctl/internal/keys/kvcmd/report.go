@@ -14,6 +14,7 @@ import (
 // report is a plan and its outcome.
 type report struct {
 	plan   *changeset.Plan
+	to     int64 // the revision to which a rollback returns, or 0
 	dryRun bool
 	steps  bool // the user accepts several transactions
 	changeset.Result
@@ -82,6 +83,9 @@ func (r report) object() object {
 		"applied": r.Applied, "transactions": r.Steps, "base_revision": r.plan.Revision, "revision": max(r.Revision, r.plan.Revision),
 		"warnings": append([]string{}, r.warnings...), "undo": r.undo,
 		"expiring": keyObjects(r.plan.Expiring), "overwritten": keyObjects(r.Overwritten),
+	}
+	if r.to != 0 {
+		o["to_revision"] = r.to
 	}
 	if r.point != nil {
 		o["point"] = r.point
