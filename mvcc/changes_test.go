@@ -80,7 +80,8 @@ func (h *timedHistory) want(keys span, after int64, before Revision) (list []log
 	for _, c := range slices.Backward(h.log) {
 		if c.rev.Main <= compacted {
 			discarded := older[c.key] || c.value == ""
-			if older[c.key], c.prev = true, ""; discarded {
+			older[c.key], c.prev = true, ""
+			if discarded {
 				continue
 			}
 		}
@@ -118,7 +119,8 @@ func TestChangesSurviveCompactionsAndSnapshots(t *testing.T) {
 	for seed := range uint64(12) {
 		h := timedHistory{t: t, random: rand.New(rand.NewPCG(seed, 0)), store: NewStore(Options{ChunkBytes: 4096}), values: map[string]string{}}
 		for i := range 1500 {
-			if h.step(); i%10 == 9 {
+			h.step()
+			if i%10 == 9 {
 				h.check()
 			}
 		}

@@ -135,7 +135,7 @@
 //   - Reads and watches: reads.go; apply_watch.go, watch_sessions.go.
 //   - Leases: apply_leases.go, renewals.go.
 //   - Leadership: first_election.go, leader_transfer.go, hand_over.go.
-//   - Membership: member_change.go, reconfigure.go, duplicate_change.go, readmit.go, removal.go.
+//   - Membership: member_change.go, reconfigure.go, duplicate_change.go, readmit.go, removal.go; format.go (the cluster's format).
 //   - Snapshots and memory: snapshots.go, snapshot_files.go; memory.go.
 //   - Proof that the WAL was synced: mark_timer.go, superblock_pace.go.
 //   - Full and slow disks: disk_space.go, full_disk_vote.go, reclaim_log.go; stalled_disk.go.

@@ -28,6 +28,7 @@ var wallClocks = map[string]string{
 	"test/sick/trial.go":                         "reads those dates",
 	"torture/command.go":                         "a seed, printed",
 	"ctl/internal/archive/format.go":             "an archive dates its entries; their order comes from the log, and retention also needs the monotonic clock",
+	"server/internal/driver/replica.go":          "the time that a leader records with its entries, which orders and deletes nothing",
 	"server/api/history.go":                      "turns \"10m ago\" into a time, which the command prints with the revision that it chose",
 	"ctl/internal/keys/changeset/attribution.go": "shows a recorded time, and reads no clock",
 	"ctl/internal/keys/changeset/moment.go":      "sends the time that a user has named, and reads no clock",
