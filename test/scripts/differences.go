@@ -50,4 +50,7 @@ var differences = []difference{{
 }, {
 	`holdfast kv history`, `^$`, `TIME (USER|-|root|unknown) |^json .*\.(time|user)\b.*`,
 	"The time and the user are new. The manual tells scripts to use JSON, where both are new fields.",
+}, {
+	`holdfast kv rollback.* json`, `^$`, `^json \.to_revision=.*`,
+	"The field is new, and names the revision that a time has selected.",
 }}
