@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"
@@ -35,6 +36,9 @@ func Restore(cfg Config, in *state.Import) error {
 	s, err := in.Begin(uint64(restoredEntry.Index), uint64(restoredEntry.Term), membership(cfg.Initial).Members)
 	if err != nil {
 		return err
+	}
+	if in.Store.TimedSince() != (mvcc.TimeMark{}) { // an older release must refuse the directory, not take the snapshot for damaged
+		cfg.Initial.Format = max(cfg.Initial.Format, FormatTimes)
 	}
 	if err := cfg.FS.MkdirAll(cfg.Dir); err != nil {
 		return fmt.Errorf("replica: %w", err)

@@ -17,6 +17,7 @@
 //	cluster          clusterVersion → "3.7.0", only from etcd
 //	meta             consistent_index, term → 8 bytes · storageVersion → "3.7.0", only from etcd
 //	                 confState → JSON · scheduledCompactRev, finishedCompactRev → revision
+//	timesAndAuthors  only from Holdfast, and ignored by etcd; see attributions.go
 //
 // Numbers are big-endian, messages are etcd's protobufs. A revision is
 //

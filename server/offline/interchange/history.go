@@ -23,6 +23,8 @@ type outline struct {
 	newest          map[string]mvcc.Revision // at or below compacted
 	kept            map[string]keyOutline    // keys with a record that stays
 	irregular       map[string]bool          // kept keys whose records are not consecutive
+	attributions    *attributionReader
+	timedSince      mvcc.TimeMark
 }
 
 // keyOutline has a key's rank in the order of keys, and the numbers of its last record so far.
@@ -32,7 +34,7 @@ type keyOutline struct {
 }
 
 // readKeys makes a store from the bucket "key". It reads the bucket four times, or five if a key needs a repair.
-func readKeys(tx *bbolt.Tx, o Options, report *Report) (*mvcc.Store, error) {
+func readKeys(tx *bbolt.Tx, attributions *attributionReader, o Options, report *Report) (*mvcc.Store, error) {
 	l := &outline{compacted: -1, last: 1, newest: map[string]mvcc.Revision{}, kept: map[string]keyOutline{}, irregular: map[string]bool{}}
 	if err := l.readCompacted(tx); err != nil {
 		return nil, err
@@ -40,6 +42,7 @@ func readKeys(tx *bbolt.Tx, o Options, report *Report) (*mvcc.Store, error) {
 	if err := l.findLast(tx, o.Raise); err != nil {
 		return nil, err
 	}
+	l.attributions, l.timedSince = attributions, attributions.timedSince(l.last-o.Raise)
 	if err := eachVersion(tx, l.findNewest); err != nil {
 		return nil, err
 	}
@@ -157,7 +160,7 @@ func (l *outline) eachKept(tx *bbolt.Tx, visit func(mvcc.Record) error) error {
 		if err != nil || !l.stays(r, tombstone, kv.Key) {
 			return err
 		}
-		record := mvcc.Record{Key: kv.Key, Revision: r}
+		record := mvcc.Record{Key: kv.Key, Revision: r, Attribution: l.attributions.find(k, v)}
 		if !tombstone {
 			record.Value, record.Lease = kv.Value, kv.Lease
 			record.Version, record.CreateRevision = kv.Version, kv.CreateRevision
@@ -194,6 +197,7 @@ func (l *outline) repairKeys(tx *bbolt.Tx, report *Report) (repaired []mvcc.Reco
 	histories := map[string][]mvcc.Record{}
 	err = l.eachKept(tx, func(r mvcc.Record) error {
 		if l.irregular[string(r.Key)] {
+			r.Attribution = mvcc.Attribution{} // a repair copies records to other revisions
 			histories[string(r.Key)] = append(histories[string(r.Key)], r)
 			l.records--
 		}
@@ -220,6 +224,7 @@ func (l *outline) repairKeys(tx *bbolt.Tx, report *Report) (repaired []mvcc.Reco
 func (l *outline) load(tx *bbolt.Tx, repaired []mvcc.Record, o Options, report *Report) (*mvcc.Store, error) {
 	loader, err := mvcc.NewImporter(mvcc.SnapshotMeta{
 		Revision: l.last, CompactRevision: l.compacted, Keys: uint64(len(l.kept)), Records: l.records, Raised: l.raised,
+		TimedSince: l.timedSince,
 	}, o.Store)
 	if err != nil {
 		return nil, badFile(err)

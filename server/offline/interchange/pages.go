@@ -51,7 +51,12 @@ type pages struct {
 	size int64  // of one page
 	end  uint64 // number of pages
 	seen []bool
+	// attributions is the error of bucketAttributions, which doesn't end the check.
+	attributions error
 }
+
+// errBadAttributions means that only the pages of bucketAttributions are damaged. The other buckets are safe to read.
+var errBadAttributions = errors.New("the times and authors are damaged")
 
 // checkPages checks all pages of a database. Errors wrap ErrBadFile, or are the
 // disk's.
@@ -70,7 +75,10 @@ func checkPages(file io.ReaderAt, fileBytes int64) error {
 		return badPage(0, "meta page does not match the file")
 	}
 	p.seen = make([]bool, p.end)
-	return p.visit(binary.NativeEndian.Uint64(root[16:]), &tree{top: true})
+	if err := p.visit(binary.NativeEndian.Uint64(root[16:]), &tree{top: true}); err != nil {
+		return err
+	}
+	return p.attributions
 }
 
 func badPage(id uint64, what string) error {
@@ -165,6 +173,9 @@ func (p *pages) visit(id uint64, t *tree) error {
 		}
 		if flags == leafPage {
 			err = p.leaf(id, e, t)
+			if t.top && bytes.Equal(e.key, bucketAttributions) && errors.Is(err, ErrBadFile) {
+				p.attributions, err = fmt.Errorf("%w: %w", errBadAttributions, err), nil
+			}
 		} else {
 			below := &tree{top: t.top, depth: t.depth + 1, low: e.key, high: t.high}
 			if i+1 < len(elements) {

@@ -47,7 +47,7 @@ func (r *Report) adjusted(format string, args ...any) {
 // SHA-256 is not verified (see Unwrap). Errors wrap ErrBadFile, or are the disk's.
 func Load(path string, o Options) (*state.Import, Report, error) {
 	in, report := &state.Import{}, Report{}
-	err := inspect(path, func(tx *bbolt.Tx) (err error) {
+	err := inspectAttributed(path, func(tx *bbolt.Tx, attributions *attributionReader) (err error) {
 		if tx.Bucket(bucketKey) == nil || tx.Bucket(bucketMeta) == nil {
 			return fmt.Errorf("%w: no bucket \"key\" or no bucket \"meta\"", ErrBadFile)
 		}
@@ -60,7 +60,10 @@ func Load(path string, o Options) (*state.Import, Report, error) {
 				return err
 			}
 		}
-		in.Store, err = readKeys(tx, o, &report)
+		in.Store, err = readKeys(tx, attributions, o, &report)
+		if attributions.damaged {
+			report.adjusted("times and authors: damaged, so they are unknown for some or all changes")
+		}
 		return err
 	})
 	if err != nil {
@@ -83,9 +86,16 @@ func ReadRaised(path string, o mvcc.Options, by int64) (*state.Import, error) {
 	return in, err
 }
 
-// inspect validates the pages of a database, and then calls read.
+// inspect validates the pages of a database, and then calls read, which must not touch bucketAttributions.
 func inspect(path string, read func(*bbolt.Tx) error) error {
-	if err := checkFile(path); err != nil {
+	return inspectAttributed(path, func(tx *bbolt.Tx, _ *attributionReader) error { return read(tx) })
+}
+
+// inspectAttributed is inspect with a reader of bucketAttributions, whose damage is no error.
+func inspectAttributed(path string, read func(*bbolt.Tx, *attributionReader) error) error {
+	err := checkFile(path)
+	attributions := &attributionReader{damaged: errors.Is(err, errBadAttributions)}
+	if err != nil && !attributions.damaged {
 		return err
 	}
 	// Without a timeout, bbolt waits until the etcd that uses the file has stopped.
@@ -96,7 +106,13 @@ func inspect(path string, read func(*bbolt.Tx) error) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrBadFile, err)
 	}
-	return errors.Join(db.View(read), db.Close())
+	err = db.View(func(tx *bbolt.Tx) error {
+		if !attributions.damaged {
+			attributions.bucket = tx.Bucket(bucketAttributions)
+		}
+		return read(tx, attributions)
+	})
+	return errors.Join(err, db.Close())
 }
 
 func checkFile(path string) error {

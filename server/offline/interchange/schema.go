@@ -28,8 +28,10 @@ var (
 	bucketRemoved = []byte("members_removed")
 	bucketCluster = []byte("cluster")
 	bucketMeta    = []byte("meta")
+	// bucketAttributions is Holdfast's own. Its name sorts after all others, so it is written and checked last.
+	bucketAttributions = []byte("timesAndAuthors")
 
-	// allBuckets are in the order of their names.
+	// allBuckets are etcd's buckets, in the order of their names.
 	allBuckets = [][]byte{bucketAlarm, bucketAuth, bucketRoles, bucketUsers, bucketCluster, bucketKey, bucketLease,
 		bucketMembers, bucketRemoved, bucketMeta}
 
@@ -42,6 +44,7 @@ var (
 	nameConfState      = []byte("confState")
 	nameScheduled      = []byte("scheduledCompactRev")
 	nameFinished       = []byte("finishedCompactRev")
+	nameTimedSince     = []byte("\xfftimedSince") // sorts after every revision
 )
 
 const (

@@ -1,6 +1,7 @@
 package interchange
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +21,9 @@ type Database struct {
 	small map[string]table
 	view  *state.View
 	rows  *mvcc.Rows
+	// revision and timedSince are those of the view's store.
+	revision   int64
+	timedSince mvcc.TimeMark
 	// What counting finds:
 	tree, pages uint64
 
@@ -35,7 +39,7 @@ func Open(v *state.View, removed []uint64) (*Database, error) {
 	if err != nil {
 		return nil, fmt.Errorf("interchange: %w", err)
 	}
-	d := &Database{small: small, view: v.WithoutKeys(), rows: v.KV.Rows()}
+	d := &Database{small: small, view: v.WithoutKeys(), rows: v.KV.Rows(), revision: v.KV.Revision(), timedSince: v.KV.TimedSince()}
 	if err := d.write(true, func([]byte) error { return nil }); err != nil {
 		return nil, fmt.Errorf("interchange: %w", err)
 	}
@@ -107,9 +111,11 @@ func (d *Database) write(counts bool, emit func([]byte) error) error {
 		return err
 	}
 	buckets := treeWriter{to: to}
+	// The rows can be read only once, so the pages of this bucket lie among those of the keys.
+	attributions := attributionWriter{tree: treeWriter{to: to, counts: counts}}
 	for _, name := range allBuckets {
 		bucket := treeWriter{to: to, counts: counts && string(name) == string(bucketKey)}
-		if err := d.fill(string(name), &bucket); err != nil {
+		if err := d.fill(string(name), &bucket, &attributions); err != nil {
 			return fmt.Errorf("bucket %s: %w", name, err)
 		}
 		value, err := bucket.bucket()
@@ -120,6 +126,13 @@ func (d *Database) write(counts bool, emit func([]byte) error) error {
 			return err
 		}
 	}
+	value, err := attributions.end(d.timedSince, d.revision)
+	if err == nil && value != nil {
+		err = buckets.put(bucketLeaf, bucketAttributions, value)
+	}
+	if err != nil {
+		return err
+	}
 	tree, err := buckets.end()
 	if err != nil {
 		return err
@@ -129,12 +142,19 @@ func (d *Database) write(counts bool, emit func([]byte) error) error {
 }
 
 // fill puts the rows of a bucket in the order of their keys.
-func (d *Database) fill(name string, bucket *treeWriter) error {
+func (d *Database) fill(name string, bucket *treeWriter, attributions *attributionWriter) error {
 	switch {
 	case bucket.counts:
-		return fillFrom(d.rows.Skip, bucket.count)
+		return fillFrom(d.rows.Skip, func(keyBytes, valueBytes int) error {
+			return cmp.Or(bucket.count(keyBytes, valueBytes), attributions.add(nil, nil, d.rows.Attribution()))
+		})
 	case name == string(bucketKey):
-		return fillFrom(d.rows.Next, func(key, value []byte) error { return bucket.put(0, key, value) })
+		return fillFrom(d.rows.Next, func(key, value []byte) error {
+			if err := bucket.put(0, key, value); err != nil {
+				return err
+			}
+			return attributions.add(key, value, d.rows.Attribution())
+		})
 	case name == string(bucketLease):
 		return eachLease(d.view, func(key, value []byte) error { return bucket.put(0, key, value) })
 	}
