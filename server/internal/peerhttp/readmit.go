@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/member/recovery"
 	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/settings"
 )
 
@@ -24,6 +25,12 @@ const readmitPath = "/members/readmit"
 // configuration changes. If a request times out between them, the next request completes the readmission.
 const readmitTimeout = 4 * time.Second
 
+// readmitRequest is the body of a POST.
+type readmitRequest struct {
+	recovery.Readmission
+	Format raft.Format `json:"format"` // the highest format that the requester reads; release 0.11 sends none
+}
+
 var readmitStatus = []struct {
 	status int
 	err    error
@@ -35,7 +42,7 @@ var readmitStatus = []struct {
 
 // serveReadmit verifies the requester's address and readmits the requester as a learner.
 func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
-	var asked recovery.Readmission
+	var asked readmitRequest
 	if r.Method != http.MethodPost { // a GET asks which readmission this process waits for
 		http.Error(w, "this member is running", http.StatusMethodNotAllowed)
 		return
@@ -44,11 +51,17 @@ func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "member and incarnation are required", http.StatusBadRequest)
 		return
 	}
+	// After a readmission, the requester would set its data aside, and then wait for a leader that refuses it.
+	if format, reads := h.member.Status().Raft.Committed.Config.Format, max(asked.Format, replica.FormatFirst); reads < format {
+		http.Error(w, fmt.Sprintf("the cluster has format %d, but the release on member %s reads only format %d; upgrade that member",
+			format, settings.Hex(asked.Member), reads), http.StatusForbidden)
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), readmitTimeout)
 	defer cancel()
 	err := asked.CheckAddress(h.member.Members(), func(url string) (recovery.Readmission, error) { return h.peers.Waiting(ctx, url) })
 	if err == nil {
-		err = recovery.Readmit(asked, func(change replica.MemberChange) error {
+		err = recovery.Readmit(asked.Readmission, func(change replica.MemberChange) error {
 			_, err := h.member.ChangeMember(ctx, change)
 			return err
 		})
@@ -83,7 +96,7 @@ func (c *Client) Waiting(ctx context.Context, peerURL string) (r recovery.Readmi
 
 // Readmit asks a peer to readmit this member. If it returns nil, the cluster expects this member's new incarnation.
 func (c *Client) Readmit(ctx context.Context, peerURL string, r recovery.Readmission) error {
-	body, err := json.Marshal(r)
+	body, err := json.Marshal(readmitRequest{r, replica.FormatMax})
 	if err != nil {
 		return err
 	}
