@@ -91,7 +91,7 @@
 //   - Members: cluster.go, reconfigure.go.
 //   - Maintenance: maintenance.go, snapshot.go, downgrade.go, lineage.go.
 //   - Holdfast's own services: history.go (the times and authors of changes); follow.go (continuous backup);
-//     diagnosis.go and usage.go ("holdfast top" and "holdfast du").
+//     diagnosis.go and usage.go ("holdfast top" and "holdfast du"); format.go ("holdfast format").
 //   - Rejections because of the member's condition: conditions.go, quota.go, memory_full.go, stalled_disk.go,
 //     data_dir_removed.go, drain.go. Package condition has the table of conditions and their errors.
 //   - Memory for responses: responses.go, reservation.go, payload.go.

@@ -23,7 +23,10 @@ type headerRecorder struct {
 	header metadata.MD
 }
 
-func (r *headerRecorder) SetHeader(md metadata.MD) error { r.header = md; return nil }
+func (r *headerRecorder) SetHeader(md metadata.MD) error {
+	r.header = metadata.Join(r.header, md)
+	return nil
+}
 
 func (r *headerRecorder) Context() context.Context {
 	return grpc.NewContextWithServerTransportStream(bg, r)

@@ -30,6 +30,7 @@ func (s *Service) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRe
 	}
 	st := s.backend.Status()
 	setLineageHeader(ctx, st.Lineage)
+	setFormatHeader(ctx, &st.Raft.Config.Config)
 	resp := &pb.StatusResponse{
 		Header:           headerPB(st.Head, st.Revision),
 		Version:          Version,

@@ -23,6 +23,7 @@ func Register(s grpc.ServiceRegistrar, svc *Service) {
 	v3lockpb.RegisterLockServer(s, lockServer{Service: svc})
 	v3electionpb.RegisterElectionServer(s, electionServer{Service: svc})
 	historypb.RegisterHistoryServer(s, historyServer{Service: svc})
+	s.RegisterService(&formatService, svc)
 	s.RegisterService(&archiveService, svc)
 	s.RegisterService(&diagnosisService, svc)
 	healthpb.RegisterHealthServer(s, healthServer{health.NewServer(), svc}) // SERVING for the service "", like etcd

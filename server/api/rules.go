@@ -57,6 +57,7 @@ var rules = map[string]rule{
 	pb.Cluster_MemberUpdate_FullMethodName:  admins,
 	pb.Cluster_MemberPromote_FullMethodName: admins,
 	pb.Cluster_MemberList_FullMethodName:    users,
+	RaiseFormatMethod:                       admins,
 
 	pb.Maintenance_Alarm_FullMethodName:      byRequest,
 	pb.Maintenance_Status_FullMethodName:     users,

@@ -76,7 +76,7 @@ func procedure(t *testing.T, name string) (steps [][]step) {
 }
 
 func TestEveryProcedureIsRun(t *testing.T) {
-	run := []string{startCluster, resetMember, useJWTs, addTLS, upgradeStopped, installFiles, installPackage}
+	run := []string{startCluster, resetMember, useJWTs, addTLS, upgradeStopped, rollingUpgrade, rollBack, raiseFormat, installFiles, installPackage}
 	for _, st := range securedStages {
 		run = append(run, st.section)
 	}

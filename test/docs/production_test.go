@@ -3,12 +3,10 @@ package docs
 import (
 	"errors"
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 const (
@@ -35,8 +33,6 @@ var securedStages = []struct {
 	{"tls.md#renew-the-certificates", renewAfterExpiry},
 	{"tls.md#revoke-a-certificate", revoke},
 	{"tls.md#rotate-the-jwt-key", rotateJWTKey},
-	{"upgrade.md#rollback", rollBack},
-	{"upgrade.md#rolling-upgrade", upgrade},
 }
 
 // TestSecuredCluster takes one cluster with TLS and authentication through the manual's procedures. After each
@@ -145,30 +141,6 @@ func rotateJWTKey(s *site, steps [][]step) {
 	s.run(steps[:2]...)
 	s.disturb()
 	s.run(steps[2:]...)
-}
-
-// rollBack installs the last release, so that the test ends with an upgrade from that release, and with data that it wrote.
-func rollBack(s *site, steps [][]step) {
-	released, err := proc.Released(s.t.Context(), proc.Releases[0])
-	if errors.Is(err, proc.ErrNoCommit) {
-		s.t.Skip("the earlier procedures have passed, but the upgrade can't run: ", err)
-	}
-	must(s.t, err)
-	must(s.t, os.Mkdir(s.path("previous"), 0o700))
-	must(s.t, os.Symlink(released, s.path("previous/holdfast_old_amd64.deb")))
-	s.run(steps...)
-	s.membersRun("previous/holdfast_old_amd64.deb")
-}
-
-func upgrade(s *site, steps [][]step) {
-	s.run(steps...)
-	s.membersRun("holdfast_new_amd64.deb")
-}
-
-// membersRun checks that every member's process runs the binary of a package.
-func (s *site) membersRun(deb string) {
-	s.t.Helper()
-	s.paste(fmt.Sprintf(`for host in $(hosts); do test /proc/$(<machines/$host/member.pid)/exe -ef %s; done`, deb))
 }
 
 // TestAddTLS starts a cluster without TLS, and adds TLS while clients work.

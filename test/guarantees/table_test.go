@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/health/diagnosis"
 	"github.com/holdfast-db/holdfast/member/feed"
+	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/api/historypb"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
@@ -149,6 +150,7 @@ func table(s *scene) []row {
 			reads(&historypb.AttributionsRequest{Keys: [][]byte{key}}, age[*historypb.AttributionsResponse](s))},
 		{historypb.History_RevisionAt_FullMethodName, "", quorum, quorum, reads(&historypb.RevisionAtRequest{Key: key}, age[*historypb.RevisionAtResponse](s))},
 
+		{api.RaiseFormatMethod, "", quorum, quorum, sends(wrapperspb.UInt32(1))},
 		{feed.FullMethod, "", quorum, quorum, reads(wrapperspb.Bytes(feed.AppendFixed(nil, &feed.Request{})), s.feedEnd)},
 		{diagnosis.MembersMethod, "", member, memberAlone, sends(asJSON(struct{}{}))},
 		{diagnosis.TopMethod, "", member, memberAlone, sends(asJSON(diagnosis.TopRequest{Interval: 100 * time.Millisecond, By: "user", Limit: 1}))},

@@ -2,7 +2,7 @@
 //
 //   - status surveys the members, and derives a state and the next step for each.
 //   - doctor examines a machine and a member's settings, and adds the findings of the survey.
-//   - members changes the membership, the leader and the alarms.
+//   - members changes the membership, the leader, the alarms and the format.
 //   - support packs the doctor's findings and the logs into a support bundle.
 //   - cert creates, renews and revokes certificates.
 //
@@ -27,6 +27,7 @@ func ClusterCommands() []*cobra.Command {
 		members.NewCommand(),
 		members.NewMoveLeaderCommand(),
 		members.NewAlarmCommand(),
+		members.NewFormatCommand(),
 		doctor.NewCommand(),
 		support.NewCommand(),
 		cert.NewCommand(),

@@ -12,6 +12,7 @@ func (d *doctor) writeNotes() {
 	d.writeNotesAbout("connections", status.ConnectionNotes(d.rows))
 	d.writeNotesAbout("settings", status.SettingsNotes(d.rows))
 	d.writeNotesAbout("links", status.LinkNotes(d.rows))
+	d.writeNotesAbout("format", status.FormatNotes(d.rows))
 }
 
 func (d *doctor) writeNotesAbout(about string, notes []status.Finding) {

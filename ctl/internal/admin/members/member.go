@@ -1,4 +1,4 @@
-// Package members implements the commands that change a cluster: member, move-leader and alarm.
+// Package members implements the commands that change a cluster: member, move-leader, alarm and format.
 package members
 
 import (

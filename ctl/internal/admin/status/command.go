@@ -42,7 +42,8 @@ warning, and doesn't change the exit code either. Nor do the lines about the las
 leader, with its reason, and about members whose processes were paused in the last day.
 Those lines go to standard error, but only at a terminal or with 2>&1; with -o json, they are
 fields of the members. In the same cases, standard error also gets a note about a member that is
-near its connection limit. A note lists the members' --leader-priority only at a terminal.
+near its connection limit, and about a format that can be raised. A note lists the members'
+--leader-priority only at a terminal.
 
 The command needs no quorum. If no member can list the others, or login is impossible, the
 table shows only the given endpoints, so pass all of them.
@@ -224,8 +225,8 @@ func printStatus(w, notes io.Writer, rows []Row, style style) error {
 	if events := eventsOf(rows); len(events) > 0 {
 		fmt.Fprintf(notes, "\n%s\n", strings.Join(events, "\n"))
 	}
-	for _, f := range ConnectionNotes(rows) {
-		fmt.Fprintf(notes, "\n%s: %s\n  → %s\n", f.Headline, f.Cause, f.Next)
+	for _, f := range slices.Concat(ConnectionNotes(rows), FormatNotes(rows)) {
+		fmt.Fprintf(notes, "\n%s: %s\n  → %s\n", f.Headline, f.Cause, style.step(f.Next))
 	}
 	var text strings.Builder
 	for _, f := range findingsOf(rows) {

@@ -12,7 +12,7 @@ import (
 
 // advisedCommands are the commands that a next step asks the operator to paste.
 var advisedCommands = []string{
-	"compaction --keep 0", "alarm disarm", "du", "del PREFIX --prefix",
+	"compaction --keep 0", "alarm disarm", "du", "del PREFIX --prefix", "format raise",
 	"member list", "member promote", "member remove", "member replace", "member update", "move-leader", "status --watch",
 }
 

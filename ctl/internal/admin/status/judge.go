@@ -28,6 +28,7 @@ func judge(rows []Row) {
 		r.State = "ok"
 		switch {
 		case r.judgeIdentity(rows):
+		case r.judgeFormat(FormatOf(rows)):
 		case Answered(*r):
 			r.judgeServing(rows, majority)
 		default:

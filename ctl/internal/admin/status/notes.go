@@ -39,7 +39,7 @@ func fileOf(w io.Writer) os.FileInfo {
 
 // notesOf returns all notes about a cluster.
 func notesOf(rows []Row) []Finding {
-	return slices.Concat(ConnectionNotes(rows), SettingsNotes(rows), LinkNotes(rows))
+	return slices.Concat(ConnectionNotes(rows), SettingsNotes(rows), LinkNotes(rows), FormatNotes(rows))
 }
 
 // LinkNotes returns the notes about links that keep resetting, and about a distant leader.

@@ -14,6 +14,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/health/reason"
+	"github.com/holdfast-db/holdfast/member/replica"
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 // Row is a row of the status table, which describes the member at one endpoint.
@@ -50,6 +52,10 @@ type Row struct {
 	Pause        *reason.Pause        `json:"pause,omitempty"`
 	// Release is empty without a report.
 	Release string `json:"release,omitempty"`
+	// Format is the cluster's format as the member knows it, and FormatMax the newest format that the member reads. Both
+	// are 0 if they are unknown.
+	Format    raft.Format `json:"format,omitempty"`
+	FormatMax raft.Format `json:"format_max,omitempty"`
 	// Sync and Commit are zero for etcd and release 0.11, and without a recent write.
 	Sync   reason.Latency `json:"sync_latency,omitzero"`
 	Commit reason.Latency `json:"commit_latency,omitzero"`
@@ -166,6 +172,9 @@ func (r *Row) addReport(report *reason.Report) {
 	}
 	r.Reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
 	r.Release, r.OpenPeerURLs = report.Release, report.OpenPeerURLs
+	if strings.HasPrefix(report.Release, "0.11.") { // that release reports no formats
+		r.Format, r.FormatMax = replica.FormatFirst, replica.FormatFirst
+	}
 	r.emptyLog = !report.Serving && report.Index == 0 && report.Lineage == ""
 	r.settings, r.measurements = report.Settings, report.Measurements
 	r.Connections, r.LeaderPriority = report.Connections, report.LeaderPriority

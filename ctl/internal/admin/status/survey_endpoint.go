@@ -59,6 +59,7 @@ func (s Surveyor) askRPCs(ctx context.Context, row *Row) error {
 		return s.session.Login.Explain(check.Explain(err))
 	}
 	row.addStatus(st, api.LineageOf(header))
+	row.Format, row.FormatMax = api.FormatsOf(header)
 	if row.Member != nil {
 		return nil
 	}
