@@ -75,6 +75,9 @@ func (x *explainer) memberState(id raft.NodeID) *Explanation {
 		e.say("Its process is paused, so it handles no messages or timeouts.")
 	}
 	e.say("Its log ends at index %d, and its commit index is %d.", m.last(), m.Commit)
+	if m.Applied < m.Commit {
+		e.say("It has applied the log only up to index %d.", m.Applied)
+	}
 	x.suspicion(e, m)
 	note := x.lastNote(id, func(n *Note) bool { return n.Kind == NoteDecision && slices.Contains(explainedDecisions, n.What) })
 	if note == nil {

@@ -47,6 +47,9 @@ func (x *explainer) frame(s Subject) (*Explanation, error) {
 	if m != nil {
 		messageFields(e, m)
 		x.cause(e, i, m)
+		if m.Type == raft.RequestVoteReply && !m.Reject {
+			x.forgottenVote(e, f.From, f.To, m.Term)
+		}
 	}
 	if l.receipt == nil {
 		x.undecided(e, f, l, m != nil)
@@ -55,8 +58,30 @@ func (x *explainer) frame(s Subject) (*Explanation, error) {
 	if wait := l.receipt.at - f.Arrives; wait >= noticeableWait {
 		e.say("The message waits for %s before n%d handles it.", micros(wait), f.To)
 	}
-	reception{e, l.receipt, m}.explain()
+	r := reception{e, l.receipt, m}
+	r.explain()
+	if r.event(raft.EventVoteGranted) != nil {
+		x.forgottenVote(e, f.To, f.From, m.Term)
+	}
 	return e, nil
+}
+
+// forgottenVote corrects the belief of a member that grants its vote, if the member has sent that term's vote to another
+// candidate before.
+func (x *explainer) forgottenVote(e *Explanation, voter, candidate uint8, term raft.Term) {
+	for i := range x.film.Frames {
+		f := &x.film.Frames[i]
+		if f.From != voter || f.Kind != "RequestVoteReply" || f.Refuses {
+			continue
+		}
+		if m := x.letters[i].message(); m == nil || m.Term != term {
+			continue
+		}
+		if f.To != candidate {
+			e.say("In fact, n%d voted for n%d in term %d, and has forgotten that vote.", voter, f.To, term)
+		}
+		return // the first vote of the term
+	}
 }
 
 // noticeableWait is far more than a running member needs to get to a message, µs.

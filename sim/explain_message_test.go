@@ -159,3 +159,25 @@ func TestExplanationOfReplacedLeader(t *testing.T) {
 		}
 	}
 }
+
+// TestBeliefsAreStatedAsBeliefs: without a lesson's rule, a member's state is wrong, and no explanation may repeat it as a fact.
+func TestBeliefsAreStatedAsBeliefs(t *testing.T) {
+	const forgotten = "In fact, n3 voted for n1 in term 4"
+	for _, c := range []struct{ lesson, message, want, unwanted string }{
+		{"election", "n5@4 → n3 RequestVote ", "it remembers no vote for another candidate in term 4", "has voted for no other"},
+		{"election", "n5@4 → n3 RequestVote ", forgotten, "has voted for no other"},
+		{"election", "n3@4 → n5 RequestVoteReply", forgotten, "has voted for no other"},
+		{"election", "n1@4 → n3 RequestVote ", "n3 grants its vote", "In fact"},
+		{"one-put", "→ n1 AppendEntriesReply match=4", "n1 now believes that entry 4 is stored on", "knows"},
+	} {
+		text, _ := Story(c.lesson)
+		scenario, err := ParseScenario(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := Run(Options{Scenario: scenario, WithoutRule: true, Film: true, GoOn: true})
+		if got := explainedMessage(t, &r, c.message); !strings.Contains(got, c.want) || strings.Contains(got, c.unwanted) {
+			t.Errorf("%s, %s: want %q and not %q in: %s", c.lesson, c.message, c.want, c.unwanted, got)
+		}
+	}
+}

@@ -10,7 +10,7 @@ import (
 
 // reception explains what a member has done with one message. Whether the member accepted the message, and for which
 // reason, comes from Raft's events. The member's state before and after the call only supplies the values, so an explanation
-// also holds in a run without one of Raft's rules.
+// also holds in a run without one of Raft's rules. That state can then be wrong, so a text presents it as the member's belief.
 type reception struct {
 	*Explanation
 	*receipt
@@ -165,7 +165,7 @@ func (r reception) vote() {
 		r.say("n%d refuses %s: %s.", id, vote, r.whyRefused(ev.Reason))
 		return
 	}
-	r.say("n%d grants %s: it has voted for no other candidate in term %d, and the log of n%d is at least as up-to-date as its own. n%[4]d has %[5]s, and n%[1]d has %[6]s.",
+	r.say("n%d grants %s: it remembers no vote for another candidate in term %d, and the log of n%d is at least as up-to-date as its own. n%[4]d has %[5]s, and n%[1]d has %[6]s.",
 		id, vote, r.m.Term, r.m.From, logEndWords(r.m.LogEnd), logEndWords(r.before.End))
 }
 
@@ -267,7 +267,7 @@ func (r reception) appendEntries() {
 	case prev.Term == r.namedTerm:
 		r.say("n%d accepts the request: its log has the preceding %s.", id, entryWords(prev))
 	default:
-		r.say("n%d accepts the request: its log is committed up to index %d, and committed entries always match.", id, r.before.Commit)
+		r.say("n%d accepts the request: it considers its log committed up to index %d, and assumes that committed entries match.", id, r.before.Commit)
 	}
 	r.logChange()
 	r.commitChange()
@@ -302,14 +302,14 @@ func (r reception) acknowledgement() {
 	case m.Unsynced:
 		r.say("n%d may send n%d further entries, but does not count this response toward a majority.", id, m.From)
 	case r.after.Commit > r.before.Commit:
-		r.say("n%d now knows that entry %d is stored on %s.", id, r.after.Commit, r.tally(r.stores(r.after.Commit)))
+		r.say("n%d now believes that entry %d is stored on %s.", id, r.after.Commit, r.tally(r.stores(r.after.Commit)))
 		r.commitChange()
 	case m.Match <= r.before.Commit:
-		r.say("n%d records that n%d has its log up to index %d. Those entries are already committed.", id, m.From, m.Match)
+		r.say("n%d records that n%d has its log up to index %d. n%[1]d already considers those entries committed.", id, m.From, m.Match)
 	case sender.Learner():
 		r.say("n%d records that n%d has its log up to index %d. n%[2]d is not a voter, so its copy does not count toward a majority.", id, m.From, m.Match)
 	default:
-		r.say("n%d now knows that entry %d is stored on %s.", id, m.Match, r.tally(r.stores(m.Match)))
+		r.say("n%d now believes that entry %d is stored on %s.", id, m.Match, r.tally(r.stores(m.Match)))
 		if r.namedTerm < r.before.Term && r.config.Quorum(r.stores(m.Match)) {
 			r.say("But the entry is of term %d, and n%d leads term %d. A leader counts replicas only for an entry of its own term.", r.namedTerm, id, r.before.Term)
 			r.cite("§5.4.2", "raft/commit.go")
@@ -423,7 +423,7 @@ func (r reception) configChange(ev raft.Event) {
 	id := r.receiver()
 	switch {
 	case ev.Kind == raft.EventConfigCommitted:
-		r.say("n%d now knows that the configuration in entry %d is committed.", id, ev.Index)
+		r.say("n%d now considers the configuration in entry %d committed.", id, ev.Index)
 	case ev.Kind == raft.EventConfigRolledBack && r.event(raft.EventConfigAppended) == nil:
 		r.say("The deleted entry %d was a configuration, so n%d returns to %s.", ev.Index, id, configWords(&r.newConfig))
 	case ev.Kind == raft.EventConfigRolledBack:
