@@ -2,11 +2,15 @@ package browser
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -56,7 +60,7 @@ const throughLesson = `(async () => {
 	let last = {};
 	for (let presses = 0; presses < 100; presses++) {
 		told.add(text("tell"));
-		const problem = ` + overflow + ` || ` + overlaps + ` || ` + clipped + ` || document.querySelector("#verdict.failed, #tell.past")?.textContent;
+		const problem = ` + overflow + ` || ` + overlaps + ` || ` + clipped + ` || document.querySelector(text("next") === "Next" ? "#verdict.failed, #tell.past" : "#tell.past")?.textContent;
 		const blurred = ` + unfocused + `;
 		if (blurred) problems.add("step " + told.size + ": " + blurred);
 		if (problem) problems.add("step " + told.size + ": " + problem);
@@ -82,6 +86,9 @@ func TestLessons(t *testing.T) {
 		}
 		if problems := ask[string](t, p.ctx, throughLesson); problems != "" {
 			t.Errorf("%s: %s", title, problems)
+		}
+		if verdict := p.text("#verdict.failed"); verdict != "" {
+			t.Errorf("%s ends with %q", title, verdict)
 		}
 		if rule := p.text("#rule small"); len(rule) > 40 {
 			t.Errorf("%s: the rule %s has no short name", title, rule)
@@ -354,6 +361,74 @@ func TestError(t *testing.T) {
 	p.click("#close")
 	if p.is(query("#message")+".checkVisibility()") || p.text("#title") != title {
 		t.Errorf("the page shows %q", p.text("body"))
+	}
+}
+
+// TestWithoutServer reaches the explorer through a proxy, which stops and returns.
+func TestWithoutServer(t *testing.T) {
+	target, err := url.Parse(explore(t, binary(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var down atomic.Bool
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if down.Load() {
+			panic(http.ErrAbortHandler)
+		}
+		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	p := open(t, proxy.URL)
+	const says = `?.textContent.includes('does not respond. Start "holdfast explore" again')`
+	down.Store(true)
+	p.click("#start")
+	p.await(query("#message.failed") + says)
+	p.screenshot("without-server")
+	p.click("#close")
+	down.Store(false)
+	p.click("#start")
+	p.await(showing("election"))
+	down.Store(true)
+	p.click("[data-key=member-2]")
+	p.await(query("#why") + says)
+}
+
+// TestDoubleVote: lesson 1 without its rule explains the second vote, and ends with the violated property.
+func TestDoubleVote(t *testing.T) {
+	p := open(t, explore(t, binary(t))+"#story=election&bug=1b")
+	p.pageUntil("the restart has erased it")
+	for range 20 {
+		if strings.HasPrefix(p.text("#why h2"), "RequestVote from n5 to n3") {
+			break
+		}
+		p.click("#next-message")
+		p.await(query("#why[aria-busy=false]"))
+	}
+	p.screenshot("double-vote")
+	if why := p.text("#why"); !strings.Contains(why, "it remembers no vote") || !strings.Contains(why, "In fact, n3 voted for n1") {
+		t.Errorf("the second vote is explained as %q", why)
+	}
+	p.press(kb.Escape)
+	p.pageUntil("its own entry 4")
+	p.screenshot("violated")
+	if verdict := p.text("#verdict.failed"); !strings.Contains(verdict, "violates Election Safety") {
+		t.Errorf("the lesson ends with %q", verdict)
+	}
+}
+
+// TestBacklog: the picture of a stalled follower shows the entries that wait, until the follower has applied them.
+func TestBacklog(t *testing.T) {
+	p := open(t, explore(t, binary(t))+"#story=stalled-follower&t=5000000")
+	p.screenshot("backlog")
+	if text := p.text(".row[data-node='3'] .backlog"); !regexp.MustCompile(`^backlog: \d{3} entries to apply$`).MatchString(text) || p.count(".backlog") != 1 {
+		t.Errorf("the logs show %q", p.text("#logs"))
+	}
+	if problem := ask[string](t, p.ctx, overflow); problem != "" {
+		t.Error(problem)
+	}
+	p.show("#story=stalled-follower&t=99000000")
+	if p.count(".backlog") != 0 {
+		t.Errorf("at the end, the logs show %q", p.text("#logs"))
 	}
 }
 

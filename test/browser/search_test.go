@@ -38,7 +38,8 @@ func TestSearchFindsFigure8(t *testing.T) {
 	}
 	p.press(kb.PageDown)
 	p.await(query("#verdict.failed"))
-	if !strings.Contains(p.text("#verdict.failed"), "acknowledgement") || !strings.Contains(p.text("#why"), "commits entry 2") || p.is(overflow) {
+	if !strings.Contains(p.text("#verdict.failed"), "acknowledgement") || !strings.Contains(p.text("#verdict"), "State Machine Safety") ||
+		!strings.Contains(p.text("#why"), "commits entry 2") || p.is(overflow) {
 		t.Errorf("want the loss of an acknowledged write; the page shows:\n%s", p.text("main"))
 	}
 	replay := exec.Command(binary(t), strings.Fields(p.text("#command code"))[1:]...)

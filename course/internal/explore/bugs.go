@@ -18,6 +18,7 @@ import (
 // bugs builds the simulator with mutants of sim/mutants, each once, and runs the builds.
 type bugs struct {
 	sources *rebuild.Tree
+	build   func(ctx context.Context, bug, pkg, program string) error
 	end     context.CancelFunc
 	ctx     context.Context // of the builds
 	mu      sync.Mutex
@@ -29,10 +30,13 @@ type building struct {
 	done   chan struct{}
 	runner rebuild.Runner
 	err    error
+	// waiting counts the requests for the build. When the last request ends, cancel stops an unfinished build.
+	waiting int
+	cancel  context.CancelFunc
 }
 
 func newBugs(sources *rebuild.Tree) *bugs {
-	b := &bugs{sources: sources, made: map[string]*building{}}
+	b := &bugs{sources: sources, build: sources.BuildMutant, made: map[string]*building{}}
 	b.ctx, b.end = context.WithCancel(context.Background())
 	return b
 }
@@ -58,6 +62,14 @@ func (b *bugs) play(ctx context.Context, q *Request) (*Answer, error) {
 	if err := runner.Film(ctx, q, a); err != nil {
 		return nil, fmt.Errorf("the build with bug %s: %w", q.Bug, err)
 	}
+	if q.Seed == 0 {
+		return a, nil
+	}
+	list, err := b.quarries()
+	if err != nil {
+		return nil, err
+	}
+	a.Suspects, a.Right = suspects(list, q.Bug, q.Seed)
 	return a, nil
 }
 
@@ -70,6 +82,7 @@ func (b *bugs) runner(ctx context.Context, bug string) (rebuild.Runner, error) {
 	if err != nil {
 		return "", err
 	}
+	defer b.leave(made)
 	select {
 	case <-made.done:
 		return made.runner, made.err
@@ -79,15 +92,17 @@ func (b *bugs) runner(ctx context.Context, bug string) (rebuild.Runner, error) {
 }
 
 // begin starts a build unless it has succeeded or is under way. A failed build is repeated, because its cause may have
-// been the network.
+// been the network. The caller must call leave.
 func (b *bugs) begin(bug string) (made *building, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.ctx.Err() != nil {
 		return nil, errors.New("the explorer is shutting down")
 	}
-	if made = b.made[bug]; made != nil && !made.failed() {
-		return made, nil
+	previous := b.made[bug]
+	if previous != nil && previous.usable() {
+		previous.waiting++
+		return previous, nil
 	}
 	if b.dir == "" {
 		if b.dir, err = os.MkdirTemp("", "holdfast-explore-"); err != nil {
@@ -95,23 +110,38 @@ func (b *bugs) begin(bug string) (made *building, err error) {
 		}
 	}
 	program := filepath.Join(b.dir, platform.Program("runner-"+bug))
-	made = &building{done: make(chan struct{}), runner: rebuild.Runner(program)}
+	ctx, cancel := context.WithCancel(b.ctx)
+	made = &building{done: make(chan struct{}), runner: rebuild.Runner(program), waiting: 1, cancel: cancel}
 	b.made[bug] = made
 	go func() {
 		defer close(made.done)
-		if err := b.sources.BuildMutant(b.ctx, bug, rebuild.RunnerPackage, program); err != nil {
+		if previous != nil {
+			<-previous.done // a canceled build may still write the program
+		}
+		if err := b.build(ctx, bug, rebuild.RunnerPackage, program); err != nil {
 			made.err = fmt.Errorf("building bug %s: %w", bug, err)
 		}
 	}()
 	return made, nil
 }
 
-func (m *building) failed() bool {
+// leave ends a request's wait for a build.
+func (b *bugs) leave(made *building) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	made.waiting--
+	if made.waiting == 0 {
+		made.cancel()
+	}
+}
+
+// usable reports whether the build has succeeded, or is under way and not canceled.
+func (m *building) usable() bool {
 	select {
 	case <-m.done:
-		return m.err != nil
+		return m.err == nil
 	default:
-		return false
+		return m.waiting > 0
 	}
 }
 

@@ -9,18 +9,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
+	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/laboratory/rebuild"
 )
 
-// A bug hunt: the simulator is built with a known mistake, and runs until a check fails.
-// The reader sees that run and is to say what is wrong: one of a few mistakes. The hint is
-// the least that has to happen for it, the answer the change of the sources.
+// In a bug hunt, the simulator is built with a mutant, and runs seeds until a check fails. The student studies that run,
+// and chooses the bug among four suspects. The run's request determines the suspects and the hint (hint.go), so the
+// page's address restores the whole hunt.
 
-// quarry is a mistake that the simulator finds soon, as sim/mutants has noted.
+// quarry is a mutant that the simulator finds soon, according to the results of sim/mutants.
 type quarry struct {
 	Bug     string `json:"mutant"`
 	Name    string `json:"name"`
@@ -30,8 +33,38 @@ type quarry struct {
 	Faults  string `json:"faults"`
 }
 
-// soon is how many seeds a hunt may take; its end is twice as many.
-const soon = 12
+const (
+	// soon is the most seeds that a quarry needed in the recorded results. A hunt tries twice as many.
+	soon = 12
+	// taughtMembersMax limits a default hunt's picture to the size of the lessons' clusters.
+	taughtMembersMax = 5
+)
+
+const crashesAndPartitions = "power,kill-leader,partition,isolate-leader"
+
+// taughtBugs has the mutants that break a rule which a lesson explains, each with the faults of its default hunt. With all
+// faults, a run would replace its members many times, and have faults that no lesson shows.
+var taughtBugs = map[string]string{
+	"1b":  crashesAndPartitions,           // election
+	"8b":  crashesAndPartitions,           // election
+	"19":  crashesAndPartitions,           // election
+	"9a":  "slow-disk,power",              // one-put
+	"10a": crashesAndPartitions,           // one-put
+	"6":   crashesAndPartitions,           // figure-8
+	"21":  "paused-leader,isolate-leader", // stale-read
+	"23":  crashesAndPartitions,           // stale-read
+	"17":  "bridge,one-way",               // bridge
+	"35b": crashesAndPartitions,           // wal-batch
+	"37":  "sync-error,power",             // fsyncgate
+}
+
+func (q quarry) untaught() bool { return taughtBugs[q.Bug] == "" }
+
+// guarantee is the ID of the check that finds the mutant, such as R7.
+func (q quarry) guarantee() string {
+	id, _, _ := strings.Cut(q.Check, " ")
+	return id
+}
 
 // quarries reads the results of sim/mutants.
 func (b *bugs) quarries() (list []quarry, err error) {
@@ -51,32 +84,39 @@ func (b *bugs) quarries() (list []quarry, err error) {
 	return list, nil
 }
 
-// Catch is a run of a hunt. One of the suspects is what is wrong.
-type Catch struct {
-	*Answer
-	Suspects []string `json:"suspects"`
-	Right    int      `json:"right"`
+// hunt is one search for a failing run.
+type hunt struct {
+	*bugs
+	// anyBug admits mutants that no lesson prepares for, and clusters of any size.
+	anyBug bool
+	// report tells the student what the search is doing.
+	report func(progress string)
 }
 
-// hunt builds a mutant and returns the run in which a check fails. Equal values of choice give equal hunts.
-func (b *bugs) hunt(ctx context.Context, choice uint64) (*Catch, error) {
-	list, err := b.quarries()
+// find returns the request for a run in which a check fails. Equal values of choice give equal hunts.
+func (h *hunt) find(ctx context.Context, choice uint64) (*Request, error) {
+	list, err := h.candidates(choice)
 	if err != nil {
 		return nil, err
 	}
-	random := rand.New(rand.NewPCG(choice, 0))
-	random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-	q, seed, err := firstCaught(ctx, list, b.firstFailure)
+	q, seed, err := firstCaught(ctx, list, h.firstFailure)
 	if err != nil {
 		return nil, err
 	}
-	run, err := b.play(ctx, &Request{Seed: seed, Bug: q.Bug, Faults: q.Faults})
-	if err != nil {
-		return nil, err
+	return &Request{Seed: seed, Bug: q.Bug, Faults: q.Faults}, nil
+}
+
+// candidates lists the mutants in the order in which the hunt tries them.
+func (h *hunt) candidates(choice uint64) ([]quarry, error) {
+	list, err := h.quarries()
+	if !h.anyBug {
+		list = slices.DeleteFunc(list, quarry.untaught)
+		for i := range list {
+			list[i].Faults = taughtBugs[list[i].Bug]
+		}
 	}
-	c := &Catch{Answer: run, Suspects: suspects(q, list, random)}
-	c.Right = slices.Index(c.Suspects, q.Name)
-	return c, nil
+	rand.New(rand.NewPCG(choice, 0)).Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list, err
 }
 
 // firstCaught returns the first mutant of list for which search finds a failing seed. The recorded results are from an
@@ -90,46 +130,86 @@ func firstCaught(ctx context.Context, list []quarry, search func(context.Context
 	return quarry{}, 0, fmt.Errorf("no mutant in sim/mutants/results.ndjson fails within %d seeds; run make mutants to update the file", 2*soon)
 }
 
-// suspects are the mistake and three that other checks notice, in any order.
-func suspects(q quarry, list []quarry, random *rand.Rand) []string {
-	names := []string{q.Name}
-	for _, i := range random.Perm(len(list)) {
-		if o := list[i]; len(names) < 4 && o.Check != q.Check && !slices.Contains(names, o.Name) {
-			names = append(names, o.Name)
-		}
-	}
-	random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	return names
-}
-
-// firstFailure is the first seed whose run fails a check in a build with the bug. It is 0 if all seeds pass, or if a
-// run exceeds a limit, because the explorer can't show that run.
-func (b *bugs) firstFailure(ctx context.Context, q quarry) (uint64, error) {
-	runner, err := b.runner(ctx, q.Bug)
+// firstFailure is the first seed whose run fails a check in a build with the bug, and suits the hunt. It is 0 if there is
+// no such seed, or if a run exceeds a limit, because the explorer can't show that run.
+func (h *hunt) firstFailure(ctx context.Context, q quarry) (uint64, error) {
+	h.report("Step 1 of 2: compiling Holdfast with a bug. The first build can take a few minutes.")
+	runner, err := h.runner(ctx, q.Bug)
 	if err != nil {
 		return 0, err
 	}
 	for seed := uint64(1); seed <= 2*soon; seed++ {
-		outcome, err := runner.Judge(ctx, rebuild.Run{Seed: seed, Faults: q.Faults})
+		h.report(fmt.Sprintf("Step 2 of 2: simulating until a check fails (run %d of at most %d).", seed, 2*soon))
+		suits, err := h.suits(ctx, runner, &Request{Seed: seed, Bug: q.Bug, Faults: q.Faults})
 		switch {
 		case errors.As(err, new(*rebuild.Aborted)):
 			return 0, nil
 		case err != nil:
 			return 0, err
-		case outcome.Check != "":
+		case suits:
 			return seed, nil
 		}
 	}
 	return 0, nil
 }
 
-// hint cuts the run's faults down to those that matter.
+// suits reports whether a run fails a check, in a cluster that is small enough.
+func (h *hunt) suits(ctx context.Context, runner rebuild.Runner, q *Request) (bool, error) {
+	outcome, err := runner.Judge(ctx, rebuild.Run{Seed: q.Seed, Faults: q.Faults})
+	if err != nil || outcome.Check == "" {
+		return false, err
+	}
+	if h.anyBug {
+		return true, nil
+	}
+	a := &Answer{}
+	if err := runner.Film(ctx, q, a); err != nil {
+		return false, err
+	}
+	return membersIn(a.Film) <= taughtMembersMax, nil
+}
+
+// membersIn counts the members that run in a film, or that a configuration lists.
+func membersIn(film *sim.Film) int {
+	members := map[int]bool{}
+	for i := range film.Looks {
+		look := &film.Looks[i]
+		if look.Up {
+			members[int(look.Node)] = true
+		}
+		for _, id := range slices.Concat(look.Voters, look.OldVoters, look.Learners) {
+			members[id] = true
+		}
+	}
+	return len(members)
+}
+
+// suspects returns the name of a bug among three others, and that name's index. The others break other guarantees, so that
+// the run can rule them out, and are taught if the bug is taught. A bug that no hunt plants has no suspects.
+func suspects(list []quarry, bug string, seed uint64) (names []string, right int) {
+	i := slices.IndexFunc(list, func(q quarry) bool { return q.Bug == bug })
+	if i < 0 {
+		return nil, 0
+	}
+	planted := list[i]
+	random := rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE([]byte(bug)))))
+	for _, i := range random.Perm(len(list)) {
+		other := list[i]
+		if len(names) < 3 && other.guarantee() != planted.guarantee() && other.untaught() == planted.untaught() {
+			names = append(names, other.Name)
+		}
+	}
+	right = random.IntN(len(names) + 1)
+	return slices.Insert(names, right, planted.Name), right
+}
+
+// hint lists the faults that the failure needs.
 func (b *bugs) hint(ctx context.Context, q *Request) (string, error) {
 	runner, err := b.runner(ctx, q.Bug)
 	if err != nil {
 		return "", err
 	}
-	return runner.Shrink(ctx, rebuild.Run{Seed: q.Seed, Faults: q.Faults})
+	return runner.Hint(ctx, rebuild.Run{Seed: q.Seed, Faults: q.Faults})
 }
 
 // reveal returns the edits of the planted bug.

@@ -64,6 +64,36 @@ func sentence(check string) string {
 	return fmt.Sprintf("The check %q failed.", check)
 }
 
+// properties names the property that a check tests, as the Raft paper's Figure 3 and the lessons do. check is a prefix of
+// the check's name. A run often violates several properties, and the first row that applies is the lesson's subject.
+var properties = []struct{ check, name string }{
+	{"R1 election safety", "Election Safety"},
+	{"R7 ", "durability"},
+	{"S1 recovery finds", "durability"},
+	{"R6 ", "State Machine Safety"},
+	{"agreement", "State Machine Safety"}, // in SearchLesson
+	{"R5 leader completeness", "Leader Completeness"},
+	{"R4 ", "Log Matching"},
+	{"R3 ", "Leader Append-Only"},
+	{"C1 ", "linearizability"},
+}
+
+// violated names the property that a lesson violates, or returns "". The first failed check is often an early warning,
+// such as a vote that is not on disk, so violated considers all failed checks. It must follow editNotes or describe.
+func (a *Answer) violated() string {
+	if a.Lesson == 0 || a.NarrationOff != nil {
+		return ""
+	}
+	for _, p := range properties {
+		for _, n := range a.Film.Notes {
+			if n.Kind == sim.NoteFailure && strings.HasPrefix(n.What, p.check) {
+				return fmt.Sprintf("This run violates %s. %s", p.name, n.Text)
+			}
+		}
+	}
+	return ""
+}
+
 // Moment is a point in a run.
 type Moment struct {
 	Event uint64 `json:"event"`

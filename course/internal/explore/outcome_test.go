@@ -105,3 +105,26 @@ func TestWhyDescribesTheRequestedRun(t *testing.T) {
 		}
 	}
 }
+
+// TestFailingLessonsNameTheirProperty: a lesson that fails a check without its rule must have a row here.
+func TestFailingLessonsNameTheirProperty(t *testing.T) {
+	want := map[string]string{
+		"election": "Election Safety", "stale-read": "linearizability", "read-before-commit": "linearizability",
+		"one-put": "durability", "wal-batch": "durability", "torn-or-corrupt": "durability", "fsyncgate": "durability",
+		"first-minute": "State Machine Safety", "figure-8": "State Machine Safety", "direct-switch": "State Machine Safety",
+		"membership-2015": "State Machine Safety",
+	}
+	for _, name := range sim.Stories() {
+		s, err := (&Request{Story: name}).scenario()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.Lesson == 0 || s.Rule.Bug == "" {
+			continue
+		}
+		a := mustPlay(t, Request{Story: name, Bug: s.Rule.Bug})
+		if named := strings.HasPrefix(a.Violated, "This run violates "+want[name]+". "); named != (a.Failure != nil) {
+			t.Errorf("%s is %s, and ends with %q, want %q", name, a.Verdict, a.Violated, want[name])
+		}
+	}
+}

@@ -35,6 +35,8 @@ type Request struct {
 	Why *sim.Subject `json:"why,omitempty"`
 	// States is a budget for the search of SearchLesson. The Answer then has only its Searched.
 	States int `json:"states,omitempty"`
+	// AnyBug lets a new bug hunt plant bugs that no lesson prepares for.
+	AnyBug bool `json:"anyBug,omitempty"`
 }
 
 // Answer is a run, as far as it can be looked at.
@@ -59,6 +61,11 @@ type Answer struct {
 	Protocol *Implementation `json:"protocol,omitempty"`
 	// Summary is the outcome of the run in one sentence.
 	Summary string `json:"summary"`
+	// Violated names the property that a failing lesson violates.
+	Violated string `json:"violated,omitempty"`
+	// Suspects are the choices of a bug hunt, and Right is the index of the planted bug.
+	Suspects []string `json:"suspects,omitempty"`
+	Right    int      `json:"right,omitempty"`
 	// NarrationOff is the first action of Request.Do in a scenario. The film has no narration from then on.
 	NarrationOff *Moment          `json:"narrationOff,omitempty"`
 	Why          *sim.Explanation `json:"why,omitempty"`
@@ -166,6 +173,7 @@ func play(q *Request) (*Answer, error) {
 	}
 	a.editNotes(q)
 	a.Summary = a.summarize(a.Rule != nil && a.Rule.Bug == a.Bug)
+	a.Violated = a.violated()
 	lastRun.key, lastRun.result, lastRun.unseen = q.runKey(), &r, false
 	return a, nil
 }

@@ -73,6 +73,7 @@ func playSearchLesson(q *Request) (*Answer, error) {
 		return nil, errors.New("the run has no picture; open the lesson again")
 	}
 	a.describe(&r)
+	a.Violated = a.violated()
 	lastRun.unseen = true // the page no longer has the film of lastRun
 	return a, nil
 }

@@ -53,7 +53,7 @@ func NewServer(sources *rebuild.Tree) *Server {
 	s.mux.HandleFunc("GET /api/tales", func(w http.ResponseWriter, _ *http.Request) { reply(w, Tales()) })
 	s.mux.HandleFunc("GET /code/{file...}", s.code)
 	s.mux.HandleFunc("POST /api/play", ask(s.orSolution(s.answer)))
-	s.mux.HandleFunc("POST /api/hunt", ask(s.orSolution(func(r *http.Request, q *Request) (any, error) { return s.bugs.hunt(r.Context(), q.Seed) })))
+	s.mux.HandleFunc("POST /api/hunt", s.hunt)
 	s.mux.HandleFunc("POST /api/hint", ask(s.orSolution(func(r *http.Request, q *Request) (any, error) { return s.bugs.hint(r.Context(), q) })))
 	s.mux.HandleFunc("POST /api/reveal", ask(s.orSolution(func(r *http.Request, q *Request) (any, error) { return s.bugs.reveal(r.Context(), q.Bug) })))
 	return s
@@ -134,6 +134,32 @@ func (s *Server) answer(r *http.Request, q *Request) (any, error) {
 		return nil, err
 	}
 	return Play(q)
+}
+
+// huntStep is one line of the response to a hunt. The last line has Found or Error, and the others have Progress.
+type huntStep struct {
+	Progress string   `json:"progress,omitempty"`
+	Found    *Request `json:"found,omitempty"`
+	Error    string   `json:"error,omitempty"`
+}
+
+// hunt finds the run of a new bug hunt. The work ends when the page closes the connection.
+func (s *Server) hunt(w http.ResponseWriter, r *http.Request) {
+	report := func(progress string) {
+		reply(w, huntStep{Progress: progress})
+		_ = http.NewResponseController(w).Flush() // the reader may have gone
+	}
+	ask(s.orSolution(func(r *http.Request, q *Request) (any, error) {
+		if err := rebuild.NeedGo("the bug hunt"); err != nil {
+			return nil, err
+		}
+		h := &hunt{bugs: s.bugs, anyBug: q.AnyBug, report: report}
+		found, err := h.find(r.Context(), q.Seed)
+		if err != nil {
+			return huntStep{Error: err.Error()}, nil // the first report has sent the status
+		}
+		return huntStep{Found: found}, nil
+	}))(w, r)
 }
 
 func reply(w http.ResponseWriter, value any) {

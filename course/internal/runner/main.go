@@ -1,6 +1,6 @@
 // Command runner performs one job of a rebuild.Runner. It links the simulator without the server, which keeps builds fast.
 //
-//	runner judge|film|shrink|stage|store|service RESULT-FILE < request.json
+//	runner judge|film|hint|stage|store|service RESULT-FILE < request.json
 package main
 
 import (
@@ -30,7 +30,7 @@ var service cluster.Solution
 
 func main() {
 	if len(os.Args) != 3 {
-		log.Fatal("usage: runner judge|film|shrink|stage|store|service RESULT-FILE")
+		log.Fatal("usage: runner judge|film|hint|stage|store|service RESULT-FILE")
 	}
 	debug.SetGCPercent(400) // a run allocates much and keeps little
 	value, err := perform(os.Args[1], json.NewDecoder(os.Stdin))
@@ -79,8 +79,8 @@ func perform(job string, input *json.Decoder) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if job == "shrink" {
-		return shrink(o)
+	if job == "hint" {
+		return explore.Hint(o)
 	}
 	r := sim.Run(o)
 	outcome := rebuild.Outcome{Verdict: r.Class.String(), Events: r.Events}
@@ -146,23 +146,4 @@ func options(run rebuild.Run) (o sim.Options, err error) {
 		o.Faults = strings.Split(run.Faults, ",")
 	}
 	return o, sim.CheckFaults(o.Faults)
-}
-
-const shrinkRuns = 60
-
-func shrink(o sim.Options) (string, error) {
-	r := sim.Run(o)
-	if r.Failure == nil {
-		return "", fmt.Errorf("seed %d passes: there is nothing to shrink", o.Seed)
-	}
-	s := sim.Shrinker{Runs: shrinkRuns}
-	least, _, ok := s.ShrinkRun(&r, func(script []sim.Action) sim.Result {
-		o.Script = script
-		return sim.Run(o)
-	})
-	if !ok {
-		return "", fmt.Errorf("seed %d does not fail in the same way when its actions are replayed, so it can't be shrunk", o.Seed)
-	}
-	head := fmt.Sprintf("# Seed %d, minimized from %d to %d actions. It fails the check %q.\n", o.Seed, sim.CountActions(r.Script), sim.CountActions(least), r.Failure.Check)
-	return head + sim.Script(o, least), nil
 }

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"regexp"
 	"sync"
+	"syscall"
+
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
 // SimulatorPackage is a program with only the command `holdfast sim`.
@@ -18,9 +21,18 @@ func (e *MutantError) Error() string { return e.Reason }
 // refusal matches the output of `go run` if sim/mutants exits with its code for a MutantError.
 var refusal = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^mutants: (.*?)\r?\nexit status 64\z`) })
 
-// Mutants runs the command sim/mutants, which has the list of mutants, and returns its output.
+// Mutants runs the command sim/mutants, which has the list of mutants, and returns its output. The command is in
+// its own process group, so the caller must end ctx at Ctrl-C.
 func (t *Tree) Mutants(ctx context.Context, args ...string) (string, error) {
-	out, err := t.Go(ctx, append([]string{"run", "./sim/mutants"}, args...)...)
+	dir, err := t.Dir()
+	if err != nil {
+		return "", err
+	}
+	c := goCommand(ctx, dir, "off", append([]string{"run", "./sim/mutants"}, args...)...)
+	// The command starts another go command, whose compilers would outlive a signal to the first process alone.
+	c.SysProcAttr = platform.ChildAttributes(syscall.SIGKILL)
+	c.Cancel = func() error { return platform.SignalGroup(c.Process, syscall.SIGINT) }
+	out, err := outputOf(ctx, c)
 	if failed := new(GoError); errors.As(err, &failed) {
 		if m := refusal().FindStringSubmatch(failed.Output); m != nil {
 			return "", &MutantError{m[1]}

@@ -53,11 +53,11 @@ type Aborted struct {
 
 func (e *Aborted) Error() string { return e.Reason }
 
-// The CPU time of one process. Shrinking repeats a run many times.
+// The CPU time of one process. A hint repeats a run many times.
 const (
-	judgeCPU  = 20 * time.Second
-	filmCPU   = time.Minute
-	shrinkCPU = 10 * time.Minute
+	judgeCPU = 20 * time.Second
+	filmCPU  = time.Minute
+	hintCPU  = 10 * time.Minute
 	// elapsedFactor bounds the elapsed time, for a process that sleeps or whose watchdog doesn't run.
 	elapsedFactor = 60
 )
@@ -92,10 +92,10 @@ func (r Runner) Service(ctx context.Context, job, outcome any) (output string, e
 	return r.call(ctx, "service", judgeCPU, job, outcome)
 }
 
-// Shrink returns a scenario with the faults that a failing seed needs.
-func (r Runner) Shrink(ctx context.Context, run Run) (scenario string, err error) {
-	_, err = r.call(ctx, "shrink", shrinkCPU, run, &scenario)
-	return scenario, err
+// Hint says in words which faults a failing seed needs.
+func (r Runner) Hint(ctx context.Context, run Run) (text string, err error) {
+	_, err = r.call(ctx, "hint", hintCPU, run, &text)
+	return text, err
 }
 
 // Response is the content of the runner's result file.

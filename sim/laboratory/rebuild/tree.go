@@ -124,9 +124,18 @@ func (t *Tree) Go(ctx context.Context, args ...string) ([]byte, error) {
 
 // runGo runs the go command in dir. work is the value of GOWORK.
 func runGo(ctx context.Context, dir, work string, args ...string) ([]byte, error) {
+	return outputOf(ctx, goCommand(ctx, dir, work, args...))
+}
+
+func goCommand(ctx context.Context, dir, work string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, "go", args...)
 	c.Dir, c.WaitDelay = dir, time.Second
 	c.Env = append(c.Environ(), "GOWORK="+work, "GO111MODULE=on", "GOFLAGS=-mod=readonly -buildvcs=false", "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
+	return c
+}
+
+// outputOf runs a goCommand, and returns its standard output.
+func outputOf(ctx context.Context, c *exec.Cmd) ([]byte, error) {
 	var stderr bytes.Buffer
 	c.Stderr = &stderr
 	out, err := c.Output()

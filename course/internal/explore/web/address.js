@@ -4,7 +4,10 @@
 /** @import {Film} from "./film.js" */
 import {freeFrom, timeOfAct} from "./film.js";
 
-/** @typedef {Request & {t?: number, event?: number, select?: string, view?: string}} Place t is the time in µs; older links have an event */
+/**
+ * @typedef {Request & {t?: number, event?: number, select?: string, view?: string, hunt?: string}} Place
+ * t is the time in µs; older links have an event. hunt asks for a new bug hunt, among the bugs of the "lessons" or "any" bugs.
+ */
 
 /** A run without a script is simulated in parts of this length, for at most FREE_MAX (branch.go). Both are µs. */
 const PART = 5_000_000, FREE_MAX = 60_000_000;
@@ -12,7 +15,7 @@ const PART = 5_000_000, FREE_MAX = 60_000_000;
 /** The end of a run without a script that goes on for a while after a time. @param {Request} request @param {number} time */
 export const untilAfter = (request, time) => Math.min(freeFrom(request) + FREE_MAX, Math.ceil((time + PART / 2) / PART) * PART);
 
-const TEXTS = /** @type {const} */ (["story", "text", "faults", "bug", "select", "view"]);
+const TEXTS = /** @type {const} */ (["story", "text", "faults", "bug", "select", "view", "hunt"]);
 const NUMBERS = /** @type {const} */ (["sandbox", "seed", "from", "until", "t", "event"]);
 
 /** @returns {Place | undefined} undefined if the address names no run, as that of the home page */
@@ -30,7 +33,7 @@ export function readAddress(hash = location.hash) {
   if (words.has("do")) place.do = words.getAll("do");
   if (words.has("act")) place.acts = words.getAll("act");
   if (place.sandbox || place.acts) place.until ||= untilAfter(place, Math.max(place.t || 0, ...(place.acts || []).map(timeOfAct)));
-  return place.story || place.text || place.seed || place.sandbox ? place : undefined;
+  return place.story || place.text || place.seed || place.sandbox || place.hunt ? place : undefined;
 }
 
 /** @param {Place} place */

@@ -6,11 +6,13 @@ import {addressOf, keyOf, readAddress, requestOf, thingOf, untilAfter} from "./a
 import {drawClients} from "./clients.js";
 import {$, clock, el, setText} from "./dom.js";
 import {Film, isCut, timeOfAct, upTo} from "./film.js";
+import {keepFocus} from "./focus.js";
 import {Hand} from "./hand.js";
 import {highlight} from "./highlight.js";
 import {Home} from "./home.js";
 import {Hunting} from "./hunt.js";
 import {Inspector} from "./inspector.js";
+import {hideMessage, showError, showProgress, showsProgress} from "./message.js";
 import {Ring} from "./network.js";
 import {Panels} from "./panels.js";
 import {Player, elastic, steady} from "./player.js";
@@ -24,6 +26,7 @@ const source = await findSource();
 let place = {};
 /** @type {Place | undefined} what the page is loading */
 let loading;
+let loader = new AbortController(); // ends the requests for that place
 /** @type {Film | undefined} */
 let film;
 /** @type {number[] | undefined} one side of a partition, while the user chooses it */
@@ -45,6 +48,7 @@ const actions = {
     show({...wanted, until: wanted.sandbox || wanted.acts?.length ? untilAfter(wanted, Math.max(player.time, ...(wanted.acts || []).map(timeOfAct))) : undefined});
   },
   switchTo,
+  open: (wanted) => show(wanted),
   mark: (nodes) => {
     marked = nodes;
     redraw();
@@ -67,11 +71,7 @@ const home = new Home();
 const ring = new Ring(actions), story = new Story(actions), hand = new Hand(actions);
 const panels = new Panels(actions, Boolean(source.hunt)), inspector = new Inspector(source);
 const searching = new Searching(source, actions, still);
-const hunting = source.hunt && new Hunting(source.hunt, (run) => {
-  loading = undefined;
-  document.body.classList.remove("busy");
-  load({seed: run.seed, bug: run.bug, faults: run.faults, view: "hunt"}, run, true);
-});
+const hunting = source.hunt && new Hunting(source.hunt, actions);
 
 /** The place with the cursor's time. @returns {Place} */
 function here() { return {...place, t: Math.floor(player.time), event: undefined}; }
@@ -86,7 +86,7 @@ let remembering = 0;
  */
 function writeAddress(push = false) {
   if (location.hash !== address) return;
-  history[push ? "pushState" : "replaceState"](null, "", addressOf(here()));
+  history[push ? "pushState" : "replaceState"](null, "", addressOf(film ? here() : {}));
   address = location.hash;
 }
 
@@ -112,33 +112,57 @@ function amend(change) {
  */
 async function show(wanted, {push = true, play = false} = {}) {
   if (film && push) writeAddress();
+  abandon();
+  const {signal} = loader, began = performance.now();
+  const report = (/** @type {string} */ text) => signal.aborted || showProgress(text, began);
   loading = wanted;
   resumes = play;
   player.rest();
   document.body.classList.add("busy");
-  const slow = setTimeout(() => loading === wanted && say(wanted.bug && wanted.seed ? "Building Holdfast with the bug, and simulating…" : "Simulating…"), 1500);
+  const slow = setTimeout(() => showsProgress() || report(wanted.bug && wanted.seed ? "Compiling Holdfast with the bug, and simulating…" : "Simulating…"), 1500);
   try {
-    const run = await source.play(requestOf(wanted));
-    if (loading !== wanted) return;
-    load(wanted, run, push);
+    const found = wanted.hunt ? await findHunt(wanted.hunt, signal, report) : wanted;
+    const run = await source.play(requestOf(found), signal);
+    if (signal.aborted) return;
+    load(found, run, push);
+    abandon();
     if (play) player.play();
   } catch (e) {
-    if (loading !== wanted) return;
+    if (signal.aborted) return;
+    abandon();
     if (!film) home.show();
-    say(e instanceof Error ? e.message : String(e), true);
+    showError(e);
   } finally {
     clearTimeout(slow);
-    if (loading === wanted) {
-      loading = undefined;
-      resumes = false;
-      document.body.classList.remove("busy");
-    }
   }
+}
+
+/** Finds the run of a new bug hunt. @param {string} bugs @param {AbortSignal} signal @param {(progress: string) => void} report @returns {Promise<Place>} */
+async function findHunt(bugs, signal, report) {
+  if (!source.hunt) throw new Error('This page has no compiler. For the bug hunt, run "holdfast explore".');
+  return {...await source.hunt.find(bugs === "any", signal, report), view: "hunt"};
+}
+
+/** Stops waiting for a run. The server then stops its work on that run. */
+function abandon() {
+  loader.abort();
+  loader = new AbortController();
+  loading = undefined;
+  resumes = false;
+  document.body.classList.remove("busy");
+  hideMessage();
+}
+
+/** Closes an error, or cancels the run that is loading. */
+function closeMessage() {
+  if (!showsProgress()) return hideMessage();
+  abandon();
+  if (!film) home.show();
+  writeAddress();
 }
 
 /** @param {Place} wanted @param {Run} run @param {boolean} push */
 function load(wanted, run, push) {
-  say("");
   if (wanted.story !== place.story || wanted.text !== place.text || wanted.sandbox !== place.sandbox) {
     panels.branches = [];
     routine.checked = Boolean(wanted.sandbox);
@@ -190,16 +214,8 @@ async function extend(current) {
     place = {...place, until};
     project(new Film(run, request), player.time);
   } catch (e) {
-    say(e instanceof Error ? e.message : String(e), true);
+    showError(e);
   }
-}
-
-/** @param {string} text */
-function say(text, failed = false) {
-  $("message").hidden = !text;
-  $("message").className = failed ? "failed" : "";
-  $("message").children[0].textContent = text;
-  if (failed) $("close").focus();
 }
 
 /** Selects a thing, or deselects it if it is selected. @param {Thing} thing */
@@ -225,7 +241,9 @@ function act(steps, frame) {
   const t = frame ? frame.sent : Math.floor(player.time);
   if (film.random) {
     const event = frame ? frame.event : film.event(t);
-    show({...base, t, select: selection, do: [...base.do || [], ...steps.map((s) => `at event ${event} ${s}`)]});
+    // The action may prevent the failure that has determined the part shown.
+    const from = base.seed && film.run.film.begins;
+    show({...base, t, from, select: selection, do: [...base.do || [], ...steps.map((s) => `at event ${event} ${s}`)]});
     return;
   }
   const at = frame ? Math.max(0, t - 1) : t, kept = (base.acts || []).filter((line) => timeOfAct(line) <= at);
@@ -323,7 +341,7 @@ function key(e) {
 }
 
 function dismiss() {
-  if (!$("message").hidden) say("");
+  if (!$("message").hidden) closeMessage();
   else if (marked) actions.mark(undefined);
   else amend({select: undefined});
 }
@@ -338,11 +356,9 @@ async function listTales() {
 /** Leaves the run, and abandons a run that is loading. */
 function showHome() {
   film = undefined;
-  loading = undefined;
   place = {};
+  abandon();
   player.rest();
-  document.body.classList.remove("busy");
-  say("");
   home.show();
 }
 
@@ -365,7 +381,7 @@ $("forth").addEventListener("click", () => player.step(1));
 $("next-message").addEventListener("click", (e) => stepMessage(e.shiftKey ? -1 : 1));
 $("play").addEventListener("click", () => player.toggle());
 $("search-begin").addEventListener("click", () => player.rest(film?.ends)); // the search starts from the last moment
-$("close").addEventListener("click", () => say(""));
+$("close").addEventListener("click", closeMessage);
 $("sandbox").addEventListener("click", () => show(readAddress("#sandbox") || {}, {play: !still.matches}));
 $("speed").addEventListener("change", (e) => { player.speed = Number(/** @type {HTMLSelectElement} */ (e.target).value); });
 routine.addEventListener("change", redraw);
@@ -375,12 +391,15 @@ cursor.addEventListener("input", () => player.rest(Math.round(player.timeAt(play
 $("seed").addEventListener("change", (e) => {
   const {value} = /** @type {HTMLInputElement} */ (e.target), seed = Number(value);
   if (Number.isSafeInteger(seed) && seed > 0) show({seed});
-  else if (value) say("The seed must be a positive integer.", true);
+  else if (value) showError("The seed must be a positive integer.");
 });
 addEventListener("keydown", key);
 addEventListener("pointerdown", () => { pointing = true; }, {capture: true});
 history.scrollRestoration = "manual"; // the home page restores its own position
 addEventListener("hashchange", open);
 addEventListener("resize", redraw);
+// After an error, the address already names the link's run, so a second click causes no hashchange event.
+$("home").addEventListener("click", (e) => /** @type {Element} */ (e.target).closest("a")?.href === location.href && open());
+keepFocus($("message"));
 
-await Promise.all([open(), listTales().catch((e) => say(String(e), true))]);
+await Promise.all([open(), listTales().catch(showError)]);

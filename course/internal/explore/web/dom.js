@@ -49,7 +49,6 @@ export const button = (key, onclick, attributes, ...children) => el("button", {t
  * @param {Element[]} children
  */
 export function update(root, children) {
-  const focused = root.contains(document.activeElement) ? document.activeElement?.getAttribute("data-key") : undefined;
   children.forEach((child, i) => {
     const old = root.children[i];
     if (!old) root.append(child);
@@ -59,7 +58,6 @@ export function update(root, children) {
     else old.replaceWith(child);
   });
   while (root.children.length > children.length) root.lastElementChild?.remove();
-  if (focused && !root.contains(document.activeElement)) /** @type {HTMLElement | null} */ (root.querySelector(`[data-key="${CSS.escape(focused)}"]`))?.focus();
 }
 
 /** Gives an element the attributes and content of another one. @param {Element} old @param {Element} fresh */

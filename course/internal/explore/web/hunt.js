@@ -1,69 +1,69 @@
-// The bug hunt: a run of a build in which something is wrong, some suspects, a hint, and the answer.
+// The bug hunt: the suspects for a run with a planted bug, a hint, and the answer.
 
-/** @import {Catch, Run} from "./types.js" */
+/** @import {Actions, Request, Run} from "./types.js" */
 /** @import {Hunt} from "./source.js" */
-import {$, el} from "./dom.js";
+import {$, button, setText, update} from "./dom.js";
+import {textOf} from "./message.js";
+
+/**
+ * @typedef {object} Inquiry what the student has done in one hunt
+ * @property {Request} request the run without the student's actions
+ * @property {Set<number>} guesses the suspects that the student has chosen
+ * @property {string} text the hint or the answer
+ * @property {boolean} busy the text is on its way
+ */
 
 export class Hunting {
-  /**
-   * @param {Hunt} hunt
-   * @param {(run: Run) => void} show
-   */
-  constructor(hunt, show) {
-    /** @type {Run | undefined} the run with a bug that the page shows */
-    this.run = undefined;
-    this.busy = false;
-    $("hunt").hidden = false;
-    this.#button("hunt-begin", "Building the simulator with a bug, and running it until a check fails. This can take a minute…", async () => {
-      const found = await hunt.begin();
-      show(found);
-      this.#suspect(found);
-      return "Press Play to run up to the failure. The Replay tab has the details of the failed check.";
-    });
-    const asked = () => ({seed: this.run?.seed, bug: this.run?.bug, faults: this.run?.faults});
-    this.#button("hunt-hint", "Removing faults one at a time, as long as the check still fails…", () => hunt.hint(asked()));
-    this.#button("hunt-reveal", "…", () => hunt.reveal(asked()));
+  /** @type {Map<string, Inquiry>} by request, so that an inquiry outlasts actions and visits to other runs */
+  #inquiries = new Map();
+  /** @type {{run: Run, inquiry: Inquiry} | undefined} */
+  #shown;
+
+  /** @param {Hunt} hunt @param {Actions} actions */
+  constructor(hunt, actions) {
+    $("hunt").hidden = $("home-hunt").hidden = false;
+    $("hunt-begin").addEventListener("click", () => actions.open({hunt: /** @type {HTMLInputElement} */ ($("hunt-any")).checked ? "any" : "lessons"}));
+    $("hunt-hint").addEventListener("click", () => this.#ask(hunt.hint, "Repeating the run with fewer faults, as long as the check still fails…"));
+    $("hunt-reveal").addEventListener("click", () => this.#ask(hunt.reveal, "Looking up the bug…"));
   }
 
-  /** Who comes by a link can ask for the hint, too. @param {Run} run */
+  /** @param {Run} run */
   load(run) {
-    this.run = run;
-    $("suspects").replaceChildren();
-    $("hunt-text").hidden = true;
-    $("hunt-hint").hidden = $("hunt-reveal").hidden = !run.bug || Boolean(run.lesson) || !run.failure;
+    const request = {seed: run.seed, bug: run.bug, faults: run.faults}, key = JSON.stringify(request);
+    const inquiry = this.#inquiries.get(key) || {request, guesses: new Set(), text: "", busy: false};
+    this.#inquiries.set(key, inquiry);
+    this.#shown = {run, inquiry};
+    $("quarry").hidden = Boolean(run.suspects);
+    $("charge").hidden = $("hunt-hint").hidden = !run.suspects;
+    $("hunt-reveal").hidden = !run.suspects && (!run.bug || Boolean(run.lesson) || !run.failure);
+    setText($("hunt-begin"), run.suspects ? "Start another hunt" : "Start a hunt");
+    $("suspects").replaceChildren(); // the listeners belong to the previous inquiry
+    this.#draw();
   }
 
-  /** @param {string} id @param {string} words @param {() => Promise<string>} work */
-  #button(id, words, work) {
-    $(id).addEventListener("click", async () => {
-      if (this.busy) return;
-      this.#say(words, true);
-      try {
-        this.#say(await work());
-      } catch (e) {
-        this.#say(e instanceof Error ? e.message : String(e));
-      }
-    });
+  /** @param {(request: Request) => Promise<string>} question @param {string} progress */
+  async #ask(question, progress) {
+    const inquiry = this.#shown?.inquiry;
+    if (!inquiry || inquiry.busy) return;
+    Object.assign(inquiry, {text: progress, busy: true});
+    this.#draw();
+    Object.assign(inquiry, {text: await question(inquiry.request).catch(textOf), busy: false});
+    this.#draw();
+    if (inquiry === this.#shown?.inquiry) $("hunt-text").scrollIntoView({block: "nearest"});
   }
 
-  /** @param {string} words */
-  #say(words, busy = false) {
-    const text = $("hunt-text");
-    text.hidden = !words;
-    text.textContent = words;
-    this.busy = busy;
-    $("hunt").setAttribute("aria-busy", String(busy));
-  }
-
-  /** @param {Catch} found */
-  #suspect(found) {
-    $("suspects").replaceChildren(...found.suspects.map((name, i) => {
-      const right = i === found.right;
-      const button = el("button", {type: "button", onclick: () => {
-        button.className = right ? "right" : "wrong";
-        button.textContent = `${right ? "✓" : "✗"} ${name}`;
-      }}, name);
-      return button;
+  #draw() {
+    if (!this.#shown) return;
+    const {run, inquiry} = this.#shown;
+    update($("suspects"), (run.suspects || []).map((name, i) => {
+      const right = i === (run.right || 0), guessed = inquiry.guesses.has(i);
+      return button(`suspect-${i}`, () => {
+        inquiry.guesses.add(i);
+        this.#draw();
+      }, {class: guessed && (right ? "right" : "wrong")}, guessed ? `${right ? "✓" : "✗"} ${name}` : name);
     }));
+    $("hunt-text").hidden = !inquiry.text;
+    setText($("hunt-text"), inquiry.text);
+    $("hunt").setAttribute("aria-busy", String(inquiry.busy));
   }
 }

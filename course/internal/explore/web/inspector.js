@@ -4,6 +4,7 @@
 /** @import {Source} from "./source.js" */
 import {$, el, update} from "./dom.js";
 import {isCut} from "./film.js";
+import {textOf} from "./message.js";
 import {observations} from "./protocol.js";
 import {why} from "./why.js";
 import {isNotable, sentence} from "./words.js";
@@ -86,7 +87,7 @@ export class Inspector {
       const contents = fields ? [el("dl", {}, ...fields.map((f) => el("div", {}, el("dt", {}, f.name), " ", el("dd", {}, f.value))))] : [];
       return [el("h2", {}, title), ...contents, ...sentences, el("p", {class: "source"}, purpose ? `${purpose} ` : "", ...from)];
     } catch (e) {
-      return [el("p", {class: "wrong"}, `The explanation is unavailable: ${e instanceof Error ? e.message : e}`)];
+      return [el("p", {class: "wrong"}, `The explanation is unavailable. ${textOf(e)}`)];
     }
   }
 }

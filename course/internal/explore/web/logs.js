@@ -5,7 +5,7 @@
 import {$, button, el, update} from "./dom.js";
 import {holds, leaderOf, termAt} from "./film.js";
 import {named} from "./highlight.js";
-import {roleOf} from "./words.js";
+import {backlogOf, roleOf} from "./words.js";
 
 const VIEWLESS = "The commands that each member has applied; red marks a disagreement. Implement consensus.Viewer to see roles, terms and logs.";
 const GAP = 0.13; // between columns, rem
@@ -76,6 +76,15 @@ function configOf(m) {
   return [voters, el("small", {}, m.learners ? `learner ${m.learners.join(" ")}` : "")];
 }
 
+/** A bar below the entries that a member has committed and not applied, if there is a backlog. @param {Member} m @param {number[]} columns */
+function backlog(m, columns) {
+  const count = backlogOf(m);
+  if (!count) return [];
+  const first = columns.findLastIndex((i) => i > 0 && i <= m.applied) + 1, last = Math.max(first, columns.findLastIndex((i) => i > 0 && i <= m.commit));
+  const text = `backlog: ${count} ${count === 1 ? "entry" : "entries"} to apply`;
+  return [el("span", {class: "backlog", style: `grid-column:${first + 3}/${last + 4}`, title: `n${m.node} has applied the log up to index ${m.applied}, and its commit index is ${m.commit}`}, el("b", {}, text))];
+}
+
 export class Logs {
   /** @param {Actions} actions */
   constructor(actions) {
@@ -109,6 +118,7 @@ export class Logs {
       const mark = (/** @type {number} */ index, /** @type {string} */ sign) => (columns.includes(index) && index ? [el("span", {class: "mark", style: `grid-column:${columns.indexOf(index) + 3}`}, sign)] : []);
       return el("div", {class: `row ${m.up ? m.role : "down"}`, role: "group", "aria-label": `Log of n${m.node}`, "data-node": m.node, "data-group": true, ...named(`log ${m.node}`)},
         this.#head(m, scene), el("span", {class: "config", ...named(film.reconfigures && "voters")}, ...film.reconfigures ? configOf(m) : []), ...this.#entries(scene, m, columns, subjects),
+        ...film.run.protocol ? [] : backlog(m, columns),
         ...p ? [...mark(p.match, "●"), ...mark(p.next, "▲"), ...progress([String(p.match), String(p.next)])] : []);
     });
     const grid = el("div", {class: `grid${cluster.length > 5 ? " many" : cluster.length < 4 ? " few" : ""}`, "data-group": true}, header, ...rows);

@@ -4,6 +4,7 @@
 /** @import {Source} from "./source.js" */
 /** @import {Actions, Searched} from "./types.js" */
 import {$, el, setText} from "./dom.js";
+import {textOf} from "./message.js";
 
 /** Neither source of runs reports progress, so the page repeats the search with growing budgets of states. */
 const FIRST_BUDGET = 2000, GROWTH = 4, LAST_BUDGET = 3e6;
@@ -26,7 +27,7 @@ export class Searching {
     $("search").hidden = film.request.story !== "search" || Boolean(film.request.text);
     $("depths").replaceChildren();
     this.#offer("Search", "Each bar will count the new states after one more step.", () =>
-      this.#search(film).catch((e) => this.#offer("Search", String(e), () => this.load(film))));
+      this.#search(film).catch((e) => this.#offer("Search", textOf(e), () => this.load(film))));
   }
 
   /** @param {string} label @param {string} status @param {() => void} onclick */

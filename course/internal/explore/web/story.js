@@ -129,6 +129,7 @@ function introduction({run, request}) {
 /** The line below the narration, and whether it reports a failure. @param {Film} film @param {number} time @param {boolean} changed @returns {[string, boolean]} */
 function verdictAt(film, time, changed) {
   const {run} = film, over = time >= film.ends;
+  if (over && !changed && run.violated) return [run.violated, true];
   const narratesFailure = film.withoutRule && !changed && !film.evidence(time);
   const failure = narratesFailure ? undefined : film.notes.find((n) => n.kind === "failure" && (n.what !== "scenario" || n.at < film.freeFrom && !changed) && n.at <= time);
   if (failure) return [failure.what === "scenario" ? failure.text : `A check failed. ${failure.text}`, true];

@@ -117,6 +117,9 @@
  * @property {boolean} [more] the run goes on after the film
  * @property {string} verdict
  * @property {string} summary
+ * @property {string} [violated] names the property that a failing lesson violates
+ * @property {string[]} [suspects] in a bug hunt, the names of four bugs
+ * @property {number} [right] the index of the planted bug among the suspects
  * @property {{name: string, view: boolean, campaign: boolean, recorded?: boolean}} [protocol] the protocol that replaces Holdfast's member
  * @property {{at: number, node?: number, check: string, text: string, sentence: string}} [failure]
  * @property {string} command
@@ -125,8 +128,6 @@
  */
 
 /** @typedef {{states: number[], complete: boolean, counterexample?: string}} Searched the result of a search; states has the total up to each depth */
-
-/** @typedef {Run & {suspects: string[], right: number}} Catch the run of a bug hunt: one of the suspects is the bug */
 
 /**
  * @typedef {object} Request
@@ -184,6 +185,7 @@
  * @property {(view: string) => void} view
  * @property {(change: import("./address.js").Place) => void} change
  * @property {(branch: import("./address.js").Place) => void} switchTo
+ * @property {(place: import("./address.js").Place) => void} open
  * @property {() => void} pause
  * @property {() => void} redraw
  */

@@ -17,6 +17,12 @@ export function roleOf(m, cluster) {
 /** The labels of the faults that a member's role doesn't reveal. @param {Member} m */
 export const faultsOf = (m) => m.faults || (m.slowDisk ? ["slow disk"] : []);
 
+/** The number of committed entries that a member has not applied. Every entry waits for a moment, so only a stall or a long queue counts. @param {Member} m */
+export function backlogOf(m) {
+  const entries = m.up ? m.commit - m.applied : 0;
+  return entries >= (faultsOf(m).includes("apply stalled") ? 1 : 20) ? entries : 0;
+}
+
 /** The symbol, style and name of each kind of request. @type {Record<string, [string, string, string]>} */
 const MESSAGES = {
   RequestPreVote: ["PV", "vote", "PreVote"], RequestVote: ["RV", "vote", "RequestVote"], TimeoutNow: ["TN", "vote", "TimeoutNow"],
@@ -63,7 +69,7 @@ const DECISIONS = {
   "append rejected": () => "rejects AppendEntries",
   truncated: (n) => `deletes its entries from index ${n.index} on`,
   "config appended": (n) => `appends a configuration at index ${n.index}`,
-  "config committed": (n) => `learns that the configuration at index ${n.index} is committed`,
+  "config committed": (n) => `considers the configuration at index ${n.index} committed`,
   "snapshot needed": (n) => `must send n${n.peer} a snapshot`,
   "snapshot installed": () => "installs a snapshot",
   "snapshot sent": (n) => `has sent n${n.peer} a snapshot`,
