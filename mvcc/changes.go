@@ -20,7 +20,7 @@ type Change struct {
 }
 
 // Changes yields the changes of the keys in [key, end), newest first. It starts below the revision before, or at the newest
-// change if before is zero, and ends above the main revision after. At or below the compacted revision, only the versions
+// change if before is zero, and ends above the main revision after. Below the compacted revision, only the versions
 // that were current at that revision remain.
 //
 // The cost is in proportion to the changes that the caller consumes. While the range has a good share of all changes,
@@ -31,48 +31,78 @@ func (v *View) Changes(key, end []byte, after int64, before Revision) iter.Seq[C
 		before.Main = math.MaxInt64
 	}
 	return func(yield func(Change) bool) {
-		w := changeWalk{view: v, keys: spanOf(key, end), after: after, before: before, yield: yield}
-		if !w.keys.empty() && (w.keys.single || w.readHistory()) {
-			w.searchIndex()
-		}
+		w := changeWalk{view: v, keys: spanOf(key, end), before: before, yield: yield}
+		w.stopped = w.keys.empty()
+		w.walkDownTo(max(after, v.compacted), w.readIndexed)
+		w.walkDownTo(max(after, v.compacted-1), w.readCompacted)
+		w.walkDownTo(after, w.readIndexed)
 	}
 }
 
 // changeWalk is the state of one iteration of View.Changes.
 type changeWalk struct {
-	view   *View
-	keys   span
-	after  int64
-	before Revision // all remaining changes are below this revision
-	yield  func(Change) bool
+	view    *View
+	keys    span
+	after   int64
+	before  Revision // all remaining changes are below this revision
+	yield   func(Change) bool
+	stopped bool // the caller wants no more changes
 }
 
-// recordsPerChange is the number of records that readHistory may read for each change that it finds.
+// walkDownTo lets read yield the remaining changes above the main revision after.
+func (w *changeWalk) walkDownTo(after int64, read func()) {
+	w.after = after
+	if w.continues() {
+		read()
+		w.before = Revision{Main: after + 1}
+	}
+}
+
+// continues reports whether a wanted change may remain above w.after.
+func (w *changeWalk) continues() bool {
+	return !w.stopped && Revision{Main: w.after + 1}.Less(w.before)
+}
+
+func (w *changeWalk) emit(c Change) { w.stopped = w.stopped || !w.yield(c) }
+
+// recordsPerChange is the number of records that readIndexed may read in the history for each change that it finds.
 const recordsPerChange = 64
 
-// readHistory yields changes from the history, up to the first chunk that has few changes in the range. It reports whether
-// the walk continues.
-func (w *changeWalk) readHistory() bool {
-	chunks := w.view.log.chunks
-	for i := sort.Search(len(chunks), func(i int) bool { return !chunks[i].first.Less(w.before) }) - 1; i >= 0; i-- {
+// readIndexed yields changes from the history, up to the first chunk that has few changes in the range, and then from the index.
+func (w *changeWalk) readIndexed() {
+	for i := w.lastChunk(); i >= 0 && !w.keys.single && w.continues(); i-- {
 		found, records := w.readChunk(i)
 		for _, at := range slices.Backward(found) {
-			it := w.view.tree.get(at.key())
-			if it != nil && w.view.shows(it, &at) && !w.yield(w.view.change(it, it.find(at.revision()))) {
-				return false
+			if it := w.view.tree.get(at.key()); !w.stopped && it != nil && w.view.shows(it, &at) {
+				w.emit(w.view.change(it, it.find(at.revision())))
 			}
 		}
-		if w.before = chunks[i].first; w.before.Main <= w.after {
-			return false
-		}
 		if len(found)*recordsPerChange < records {
-			return true
+			break
 		}
 	}
-	return false
+	w.searchIndex()
 }
 
-// readChunk returns the wanted versions in the history's i-th chunk, and the number of records that it has read.
+// readCompacted yields the changes of the compacted revision. It reads only the history, because the index may lack the
+// tombstones (unindex.go).
+func (w *changeWalk) readCompacted() {
+	for i := w.lastChunk(); i >= 0 && w.continues(); i-- {
+		found, _ := w.readChunk(i)
+		for _, at := range slices.Backward(found) {
+			w.emit(w.view.describe(at))
+		}
+	}
+}
+
+// lastChunk returns the position of the last chunk that may hold a remaining change, or -1.
+func (w *changeWalk) lastChunk() int {
+	chunks := w.view.log.chunks
+	return sort.Search(len(chunks), func(i int) bool { return !chunks[i].first.Less(w.before) }) - 1
+}
+
+// readChunk returns the wanted versions in the history's i-th chunk, and the number of records that it has read. The walk
+// then continues below that chunk.
 func (w *changeWalk) readChunk(i int) (found []version, records int) {
 	for off := 0; off < w.view.log.end(i); records++ {
 		r, at, next := w.view.log.chunks[i].read(off)
@@ -84,22 +114,21 @@ func (w *changeWalk) readChunk(i int) (found []version, records int) {
 		}
 		off = next
 	}
+	w.before = w.view.log.chunks[i].first
 	return found, records
 }
 
 // searchIndex yields the remaining changes by a best-first search of the index.
 func (w *changeWalk) searchIndex() {
 	queue := &candidates{{node: w.view.tree.root}}
-	for queue.Len() > 0 {
+	for queue.Len() > 0 && w.continues() {
 		next := heap.Pop(queue).(candidate)
-		switch {
-		case next.node != nil:
+		if next.node != nil {
 			w.expand(queue, next.node)
-		case !w.yield(w.view.change(next.item, next.position)):
-			return
-		default:
-			w.offer(queue, next.item, next.position-1)
+			continue
 		}
+		w.emit(w.view.change(next.item, next.position))
+		w.offer(queue, next.item, next.position-1)
 	}
 }
 
@@ -153,8 +182,8 @@ func (q *candidates) Pop() any {
 	return last
 }
 
-// shows reports whether the version at, which has the key of the item, is part of the view's logical history. The result
-// doesn't depend on the progress of physical compaction.
+// shows reports whether the version at, which has the key of the item, is above the compacted revision, or was current at that
+// revision. The result doesn't depend on the progress of physical compaction.
 func (v *View) shows(it *item, at *version) bool {
 	if at.main > v.compacted {
 		return true
@@ -165,15 +194,19 @@ func (v *View) shows(it *item, at *version) bool {
 
 // change describes the key's version at the given position.
 func (v *View) change(it *item, position int) Change {
-	at := it.nth(position)
-	r := at.load()
-	c := Change{Revision: r.rev, KV: r.kv(), Attribution: v.users.decode(r.attribution)}
-	if r.version != 1 && r.rev.Main > v.compacted {
+	c := v.describe(it.nth(position))
+	if c.KV.Version != 1 && c.Revision.Main > v.compacted {
 		replaced := it.nth(position - 1)
 		prev := replaced.load()
 		c.Prev = new(prev.kv())
 	}
 	return c
+}
+
+// describe returns a change without its previous version.
+func (v *View) describe(at version) Change {
+	r := at.load()
+	return Change{Revision: r.rev, KV: r.kv(), Attribution: v.users.decode(r.attribution)}
 }
 
 // within returns the children of n that may hold keys of s, or a leaf's items in s.

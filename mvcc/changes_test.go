@@ -43,18 +43,26 @@ func (h *timedHistory) step() {
 	case choice == 0:
 		_ = h.store.Compact(1 + h.random.Int64N(h.store.Revision())) // may be below an earlier compaction
 	case choice == 1:
+		h.delete(key, by)
+		_ = h.store.Compact(h.store.Revision())
+	case choice == 2:
 		h.reload()
 	case choice < 20:
-		h.store.CompactStep(50)
+		h.store.CompactStep(200)
 	case choice < 30:
-		deleted, _ := h.store.DeleteRange(&DeleteRangeRequest{Key: []byte(key), End: []byte(key[:2] + ":"), PrevKV: true}, nil)
-		for sub, kv := range deleted.Prev {
-			h.record(sub, string(kv.Key), "", by)
-		}
+		h.delete(key, by)
 	default:
 		value := fmt.Sprint(len(h.log))
 		mustPut(h.t, h.store, []byte(key), []byte(value))
 		h.record(0, key, value, by)
+	}
+}
+
+// delete deletes up to ten keys.
+func (h *timedHistory) delete(key string, by Attribution) {
+	deleted, _ := h.store.DeleteRange(&DeleteRangeRequest{Key: []byte(key), End: []byte(key[:2] + ":"), PrevKV: true}, nil)
+	for sub, kv := range deleted.Prev {
+		h.record(sub, string(kv.Key), "", by)
 	}
 }
 
@@ -79,7 +87,7 @@ func (h *timedHistory) want(keys span, after int64, before Revision) (list []log
 	compacted, older := h.store.CompactRevision(), map[string]bool{}
 	for _, c := range slices.Backward(h.log) {
 		if c.rev.Main <= compacted {
-			discarded := older[c.key] || c.value == ""
+			discarded := older[c.key] || c.value == "" && c.rev.Main < compacted
 			older[c.key], c.prev = true, ""
 			if discarded {
 				continue
@@ -105,7 +113,7 @@ func (h *timedHistory) check() {
 		if c.Prev != nil {
 			change.prev = string(c.Prev.Value)
 		}
-		if by, ok := v.AttributionAt(c.KV.Key, c.Revision.Main); !ok || by != c.Attribution {
+		if by, ok := v.AttributionAt(c.KV.Key, c.Revision.Main); (ok || c.KV.Version > 0) && by != c.Attribution {
 			h.t.Fatalf("AttributionAt: %+v, %v for %+v", by, ok, change)
 		}
 		got = append(got, change)

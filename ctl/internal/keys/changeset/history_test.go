@@ -68,9 +68,7 @@ func TestHistory(t *testing.T) {
 	f.wantHistory("k2", 0, 0, "9=deleted 4=other compacted@4")
 	must(f.Client.Compact(t.Context(), 9))
 	f.wantHistory("k", 0, 2, "8=d compacted@9")
-	if got := f.history("k2", 0, 0); got != "9=deleted compacted@9" { // only a watch has a deletion at the compacted revision
-		t.Errorf("replay of k2: got %q", got)
-	}
+	f.wantHistory("k2", 0, 0, "9=deleted compacted@9")
 	f.wantHistory("never", 0, 0, "compacted@9")
 
 	for from, want := range map[int64]RevisionError{3: {Revision: 3, Oldest: 9}, 11: {Revision: 11, Latest: 10}} {
