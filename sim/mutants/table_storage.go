@@ -111,7 +111,7 @@ var snapshotMutants = []mutant{
 		{"member/replica/open.go", "cmp.Or(checkDivergedBefore(cfg), err)", "cmp.Or(err, checkDivergedBefore(cfg))"},
 	}},
 	{id: "52", name: "a snapshot's state is one entry behind its index", edits: []edit{
-		{"member/state/export.go", "binary.AppendUvarint(append(b, exportVersion), e.view.applied)", "binary.AppendUvarint(append(b, exportVersion), e.view.applied-1)"},
+		{"member/state/export.go", "TimedSince())), e.view.applied)", "TimedSince())), e.view.applied-1)"},
 		{"member/replica/snapshot_files.go", " || s.AppliedIndex() != uint64(last.Index) {", " {"},
 	}},
 }

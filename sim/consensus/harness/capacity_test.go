@@ -94,7 +94,7 @@ func TestQueuedWorkUnderFaults(t *testing.T) {
 		"pause":    "send put b 2 on 1\nexpect log 1 has b\nwait 5ms\npause 1 1s\nexpect log 2 lacks b for 1s\nexpect log 2 has b within 500ms",
 		"overload": "load put rate 500/s on 1\nexpect count overload-drops >= 100",
 	} {
-		inBothDrivers(t, name, "seed 2\ncpu message 20ms"+ledRarely+steps, nil) // with this seed, the killed member is not elected again
+		inBothDrivers(t, name, "seed 3\ncpu message 20ms"+ledRarely+steps, nil) // with this seed, the killed member is not elected again
 	}
 }
 
