@@ -23,6 +23,9 @@ var differences = []difference{{
 	`holdfast status.* json`, `^$`, `^json \[\]\.(sync|commit)_latency\..*`,
 	"The latencies are new fields, which no earlier script reads.",
 }, {
+	`holdfast status.* json`, `^$`, `^json \[\]\.format(_max)?\b.*`,
+	"The formats are new fields, which no earlier script reads.",
+}, {
 	`holdfast status`, `^$`, ` FSYNC COMMIT$|( (DURATION|-)){2}$`,
 	"The new columns come last, so every earlier column keeps its number.",
 }, {
