@@ -29,6 +29,8 @@ type cluster struct {
 	user     string // "" if unknown
 	outages  *redial.Reporter
 
+	recording recording
+
 	turn       chan struct{} // a lock on the next three fields that a request can stop waiting for
 	connection *conn.Session
 	access     *access
@@ -47,6 +49,7 @@ type session struct {
 	*access
 	timeout time.Duration // of one request
 
+	recording   *recording
 	commandLine func(command string, args ...string) string
 }
 
@@ -104,7 +107,7 @@ func (c *cluster) open(ctx context.Context) (*session, error) {
 			c.access = fresh
 		}
 	}
-	return &session{c.connection.Client, c.access, c.flags.Timeout, c.commandLine}, nil
+	return &session{c.connection.Client, c.access, c.flags.Timeout, &c.recording, c.commandLine}, nil
 }
 
 // check returns the reason if the console can't read keys.
@@ -159,6 +162,7 @@ type pulse struct {
 	Revision  int64   `json:"revision"`
 	Access    *access `json:"access"`
 	Compacted bool    `json:"compacted"` // request.Revision, the oldest revision on the page, is no longer stored
+	Timed     bool    `json:"timed"`     // the cluster records times and authors
 }
 
 func currentRevision(ctx context.Context, c *session, q *request) (any, error) {
@@ -166,21 +170,27 @@ func currentRevision(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return pulse{revision, c.access, q.Revision > 0 && c.compacted(ctx, q.Key, q.Revision)}, nil
+	return pulse{revision, c.access, q.Revision > 0 && c.compacted(ctx, q.Key, q.Revision), c.timed(ctx, q.Key)}, nil
 }
 
 // compacted reports whether a revision is known to be compacted. A compaction doesn't change the store's revision, so only
-// a read can tell. The read uses k if possible, because no other key is known to be readable if the roles are hidden.
+// a read can tell.
 func (c *session) compacted(ctx context.Context, k key, revision int64) bool {
 	if len(c.read) == 0 {
 		return false
 	}
-	if k == "" || c.mayRead(only(k)) != nil {
-		first, _ := c.read[0].wire()
-		k = key(first)
-	}
-	_, err := c.get(ctx, k, clientv3.WithRev(revision), clientv3.WithCountOnly(), clientv3.WithSerializable())
+	_, err := c.get(ctx, c.probeKey(k), clientv3.WithRev(revision), clientv3.WithCountOnly(), clientv3.WithSerializable())
 	return is(err, rpctypes.ErrCompacted)
+}
+
+// probeKey returns a key for a question about the whole store. The user must be permitted to read some key. The result is k
+// if possible, because no other key is known to be readable if the roles are hidden.
+func (c *session) probeKey(k key) key {
+	if k != "" && c.mayRead(only(k)) == nil {
+		return k
+	}
+	first, _ := c.read[0].wire()
+	return key(first)
 }
 
 // revision succeeds only if a quorum confirms the revision.

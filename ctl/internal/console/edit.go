@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 
@@ -25,13 +26,15 @@ type record struct {
 
 	Formatted string  `json:"formatted,omitempty"` // Value with indentation, if Value is JSON in one line
 	Object    *object `json:"object,omitempty"`
+
+	By *attribution `json:"by,omitempty"` // of the last change; only getKey sets it
 }
 
 func (c *session) recordOf(k key, kv *mvccpb.KeyValue) record {
 	data := kv.GetValue()
 	formatted, _ := formatJSON(string(data))
 	return record{valueOf(data), len(data), guessSyntax(k, data), kv.GetCreateRevision(), kv.GetModRevision(),
-		kv.GetVersion(), leaseText(kv.GetLease()), c.write.covers(only(k)), formatted, objectOf(data)}
+		kv.GetVersion(), leaseText(kv.GetLease()), c.write.covers(only(k)), formatted, objectOf(data), nil}
 }
 
 // first returns nil if there is no key.
@@ -44,22 +47,34 @@ func first(kvs []*mvccpb.KeyValue) *mvccpb.KeyValue {
 
 // readKey returns a key at a revision, or nil if the key doesn't exist then.
 func (c *session) readKey(ctx context.Context, k key, revision int64) (*mvccpb.KeyValue, error) {
-	if k == "" {
-		return nil, failf(kindInvalid, "The key is empty. Enter a key.")
-	}
-	if err := c.mayRead(only(k)); err != nil {
-		return nil, err
-	}
-	r, err := c.get(ctx, k, clientv3.WithRev(revision))
+	r, err := c.getPermitted(ctx, k, revision)
 	if err != nil {
 		return nil, err
 	}
 	return first(r.Kvs), nil
 }
 
+// getPermitted reads a key at a revision, unless the key is empty or the user may not read the key.
+func (c *session) getPermitted(ctx context.Context, k key, revision int64) (*clientv3.GetResponse, error) {
+	if k == "" {
+		return nil, failf(kindInvalid, "The key is empty. Enter a key.")
+	}
+	if err := c.mayRead(only(k)); err != nil {
+		return nil, err
+	}
+	return c.get(ctx, k, clientv3.WithRev(revision))
+}
+
 func getKey(ctx context.Context, c *session, q *request) (any, error) {
-	kv, err := c.readKey(ctx, q.Key, q.Revision)
-	return c.recordOf(q.Key, kv), err
+	r, err := c.getPermitted(ctx, q.Key, q.Revision)
+	if err != nil {
+		return nil, err
+	}
+	shown := c.recordOf(q.Key, first(r.Kvs))
+	if shown.Modified != 0 {
+		err = c.attribute(ctx, lookup{q.Key, cmp.Or(q.Revision, r.Header.Revision), &shown.By})
+	}
+	return shown, err
 }
 
 // commit runs a transaction that writes. The outcome is unknown after any error but a refusal.

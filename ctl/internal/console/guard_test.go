@@ -98,7 +98,7 @@ func TestReadOnly(t *testing.T) {
 	seen := put(t, client, "a/", "2")
 	s := startConsole(t, true, endpoint)
 	q := fields{"key": "a/", "seen": seen, "revision": old, "since": old, "value": value{"3", formText}, "lease": leaseText(int64(leased)),
-		"format": "json", "name": "new.yaml", "content": []byte("k: v")}
+		"format": "json", "name": "new.yaml", "content": []byte("k: v"), "point": "1m ago"}
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(reads)), slices.Sorted(maps.Keys(writes))) {
 		if writes[name] != nil {
 			wantFailure(t, s, name, q, kindDenied, "--read-only")

@@ -17,6 +17,8 @@ type event struct {
 	change
 	Revision int64 `json:"revision"`
 	Readable int64 `json:"readable"` // the first revision at which the result can still be read
+
+	By *attribution `json:"by,omitempty"`
 }
 
 type keyHistory struct {
@@ -41,12 +43,16 @@ func history(ctx context.Context, c *session, q *request) (any, error) {
 		return &h.Events[i].Entry
 	}
 	result := keyHistory{Events: []event{}, Compacted: h.Compacted}
+	timed := h.Attributed && c.timed(ctx, q.Key)
 	for i, e := range h.Events {
 		if i == eventsMax {
 			result.Older, result.Compacted = h.Events[i-1].Mod-1, 0
 			break
 		}
-		shown := event{changeOf(changeset.Change{Key: e.Key, Old: state(i + 1), New: state(i)}), e.Mod, max(e.Mod, h.Compacted)}
+		shown := event{changeOf(changeset.Change{Key: e.Key, Old: state(i + 1), New: state(i)}), e.Mod, max(e.Mod, h.Compacted), nil}
+		if timed {
+			shown.By = attributionOf(e.Attribution)
+		}
 		if e.Deleted {
 			shown.Kind = "delete"
 		} else if state(i+1) == nil && e.Version > 1 {

@@ -37,6 +37,8 @@ type recentChange struct {
 	Fold    key `json:"fold"`
 	Repeats int `json:"repeats"`
 
+	By *attribution `json:"by,omitempty"`
+
 	leased   bool
 	previous int64 // the revision of the key's previous change, or 0 if the replay doesn't know it
 	excess   bool  // the change stands for those beyond recentExaminedMax that may have no lease
@@ -61,9 +63,25 @@ func recent(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	changes, err := c.newReplay(parts, until).list(ctx, q, recentRevisions)
+	list, err := c.replayRecent(ctx, q, parts, until)
 	if err != nil {
 		return nil, err
+	}
+	var lookups []lookup
+	for i, row := range list.Changes {
+		if row.By == nil { // the page's rows keep their attributions
+			lookups = append(lookups, lookup{row.Key, row.Revision, &list.Changes[i].By})
+		}
+	}
+	err = c.attribute(ctx, lookups...)
+	return list, err
+}
+
+// replayRecent replays more revisions only if keys with leases leave the list short.
+func (c *session) replayRecent(ctx context.Context, q *request, parts spans, until int64) (recentChanges, error) {
+	changes, err := c.newReplay(parts, until).list(ctx, q, recentRevisions)
+	if err != nil {
+		return recentChanges{}, err
 	}
 	edits, folds := countRows(changes.Changes, q.Since)
 	if folds == 0 || edits == recentKeysMax || changes.Partial || until-max(q.Since, 1) <= recentRevisions {

@@ -36,6 +36,7 @@ var reads = map[string]call{
 	"search":        search,
 	"get":           getKey,
 	"history":       history,
+	"point":         resolvePoint,
 	"diff":          diff,
 	"plan-save":     planSave,
 	"plan-delete":   planDelete,
@@ -65,6 +66,7 @@ type request struct {
 	From     key    `json:"from"`     // continues a list or a search
 	Revision int64  `json:"revision"` // to read at, or to roll back to; 0 is the current revision
 	Since    int64  `json:"since"`    // the older revision of a diff, or the last revision whose changes the page has
+	Point    string `json:"point"`    // a revision, a time, or a duration ago
 	Seen     int64  `json:"seen"`     // the revision on which the user based a change
 	Leased   bool   `json:"leased"`   // a rollback, an export or an import includes keys with leases
 	Steps    bool   `json:"steps"`    // the user accepts a rollback or an import in several transactions

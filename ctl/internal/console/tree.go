@@ -25,6 +25,8 @@ type entry struct {
 	Count    int64  `json:"count,omitempty"`    // of the readable keys in a folder, at any depth
 	Modified int64  `json:"modified,omitempty"` // revision of a key
 	Value    string `json:"value,omitempty"`    // an excerpt, in a glance only
+
+	By *attribution `json:"by,omitempty"` // in a glance only
 }
 
 // listing is a page of entries in key order.
@@ -146,6 +148,15 @@ func glance(ctx context.Context, c *session, q *request) (any, error) {
 		page.Entries = append(page.Entries, entry{Key: key(kv.Key), Modified: kv.ModRevision, Value: excerpt(kv.Value)})
 		return true
 	})
+	if err != nil {
+		return nil, err
+	}
 	page.Revision = s.revision
+	var lookups []lookup
+	for i, e := range page.Entries {
+		// A later batch of the scan can have a version that is newer than the page's revision.
+		lookups = append(lookups, lookup{e.Key, max(cmp.Or(q.Revision, page.Revision), e.Modified), &page.Entries[i].By})
+	}
+	err = c.attribute(ctx, lookups...)
 	return page, err
 }

@@ -3,18 +3,20 @@
 /**
  * @typedef {{restricted: boolean, hidden: boolean, read: string[], write: string[]}} Access
  * @typedef {{read_all?: boolean, change_some?: boolean, change_all?: boolean}} Rights
- * @typedef {{key: string, folder?: boolean, count?: number, modified?: number, value?: string}} Entry
+ * @typedef {{time: string, user: string, expired: string}} Attribution
+ * @typedef {{earliest: number, latest: number, too_old: boolean, time: string}} Moment
+ * @typedef {{key: string, folder?: boolean, count?: number, modified?: number, value?: string, by?: Attribution}} Entry
  * @typedef {{entries: Entry[], next?: string, revision: number, searched?: number}} Listing
  * @typedef {{text: string, form: string}} Value
  * @typedef {{value: Value, bytes: number, syntax: string, created: number, modified: number, version: number,
- *   lease: string, writable: boolean, formatted?: string, object?: KubernetesObject}} KeyRecord
+ *   lease: string, writable: boolean, formatted?: string, object?: KubernetesObject, by?: Attribution}} KeyRecord
  * @typedef {{name: string, text: string, fields?: Field[], secret?: boolean}} Field
  * @typedef {{summary: string, fields?: Field[], secret: boolean}} KubernetesObject
  * @typedef {{op: string, parts: string[]}} Line
  * @typedef {{key: string, kind: string, lines: Line[]}} Change
- * @typedef {Change & {revision: number, readable: number}} KeyEvent
+ * @typedef {Change & {revision: number, readable: number, by?: Attribution}} KeyEvent
  * @typedef {{key: string, kind: string, revision: number, value: string, others: number, fold: string,
- *   repeats: number}} RecentChange
+ *   repeats: number, by?: Attribution}} RecentChange
  * @typedef {{kind: string, count: number, changes: Change[], names: string[]}} Group
  * @typedef {{groups: Group[], count: number, revision: number}} Comparison
  * @typedef {Comparison & {leased: number, leased_keys?: string, expiring?: string}} Preview
@@ -56,7 +58,7 @@
 /**
  * @typedef {{
  *   about: {read_only: boolean, endpoints: string[], user: string, silence: string, commands: {put: string, compact: string}},
- *   revision: {revision: number, access: Access, compacted: boolean},
+ *   revision: {revision: number, access: Access, compacted: boolean, timed: boolean},
  *   rights: Rights,
  *   list: Listing,
  *   glance: Listing,
@@ -67,6 +69,7 @@
  *   "plan-save": Saved,
  *   save: Saved,
  *   history: {events: KeyEvent[], older: number, compacted: number},
+ *   point: Moment,
  *   diff: Comparison,
  *   "plan-rollback": Preview,
  *   rollback: Outcome & {overwritten?: string},

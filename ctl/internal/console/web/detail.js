@@ -8,6 +8,7 @@ import {Editor} from "./editor.js";
 import {folderView} from "./folder.js";
 import {every, live, Task, viewStamp} from "./live.js";
 import {foldersOf, link, route} from "./route.js";
+import {attributionView} from "./time.js";
 import {confirmImport, offerExport} from "./transfer.js";
 
 /** @import {Rights} from "./api.js" */
@@ -96,7 +97,7 @@ function showKey(key, revision, history) {
     const first = !record;
     record = await call("get", {key, revision}, signal);
     task.oldest = revision;
-    update(facts, h("p", {class: "hint"}, factsOf(record, revision)));
+    update(facts, h("p", {class: "hint"}, factsOf(record, revision)), record.by && h("p", {class: "hint"}, "Last change: ", attributionView(record.by, true)));
     editor?.show(record);
     if (first) events?.task.start();
     if (first && !revision) expiry.task.start();
@@ -174,7 +175,7 @@ function historyView(key, revision, record) {
 function eventView(event, current, changeable) {
   const lines = event.kind === "oldest" ? event.lines.map(line => line.op === "+" ? {...line, op: " "} : line) : event.lines;
   return h("div", {class: "change", "data-id": event.revision},
-    h("div", {class: "bar"}, h("b", {}, `Revision ${event.revision}`), kindBadge(event.kind, eventWords),
+    h("div", {class: "bar"}, h("b", {}, `Revision ${event.revision}`), kindBadge(event.kind, eventWords), attributionView(event.by, true),
       h("span", {class: "bar push"},
         current ? h("span", {class: "hint"}, "current") : h("a", {href: link({revision: event.readable, history: false})}, "View"),
         !current && changeable && h("button", {"aria-label": `Roll back to revision ${event.revision}`, onclick: () => confirmRollback(event.key, false, event.readable, event.revision)}, "Roll back…"))),

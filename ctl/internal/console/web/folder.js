@@ -1,12 +1,13 @@
-// The panel of a folder: its first keys, or its changes since a revision. The top folder is also the first screen.
+// The panel of a folder: its first keys, or its changes since a revision or a time. The top folder is also the first screen.
 
 import {call} from "./api.js";
 import {confirmDeleteFolder, confirmRollback} from "./dialogs.js";
 import {changesView, countsView} from "./diff.js";
 import {banner, h, plural, table, update} from "./dom.js";
-import {live, storeStamp, Task} from "./live.js";
+import {live, storeStamp, Task, viewStamp} from "./live.js";
 import {recentView} from "./recent.js";
 import {link} from "./route.js";
+import {attributionView, describeField, isCertain, momentOf, momentView} from "./time.js";
 
 /** @import {Rights} from "./api.js" */
 
@@ -41,7 +42,7 @@ export function folderView(key, revision) {
   comparison.form.append(deletion);
   const permissions = new Task(async () => showNotes(), () => {});
   const recent = key || revision ? undefined : recentView();
-  const running = [glance, permissions, ...recent ? [recent.task] : []];
+  const running = [glance, permissions, comparison.labeling, ...recent ? [recent.task] : []];
   running.forEach(task => task.start());
   return {
     elements: key ? [comparison.form, changes] : [notes, ...recent ? [recent.element, h("h3", {}, "Keys")] : [], comparison.form, changes, shortcuts()],
@@ -56,7 +57,7 @@ export function folderView(key, revision) {
 }
 
 /**
- * Returns the form that compares a folder with an earlier revision.
+ * Returns the form that compares a folder with an earlier revision or time.
  * @param {string} key
  * @param {number} revision the form's first value, or 0
  * @param {HTMLElement} changes shows the result
@@ -64,19 +65,24 @@ export function folderView(key, revision) {
  * @param {() => void} submitted
  */
 function comparisonView(key, revision, changes, rights, submitted) {
-  const since = h("input", {id: "since", inputmode: "numeric", pattern: "0*[1-9][0-9]{0,14}", title: "A revision: 1 or more", required: true, autocomplete: "off"});
+  const since = h("input", {id: "since", required: true, autocomplete: "off", spellcheck: "false"});
   const form = h("form", {class: "bar"}, h("label", {for: "since"}, "Changes since revision"), since, h("button", {id: "compare"}, "Compare"));
   /** @type {import("./api.js").Comparison | undefined} */
   let result;
-  let from = 0, rejected = false;
-  const render = () => result && update(changes, h("div", {class: "bar"},
+  /** @type {import("./api.js").Moment | undefined} */
+  let moment;
+  let point = "", from = 0, rejected = false;
+  const render = () => result && update(changes, moment && momentView(moment, since), h("div", {class: "bar"},
     h("h3", {}, ...result.count ? countsView(result, false) : ["No key changed"], ` between revisions ${from} and ${result.revision}`),
     result.count > 0 && rights().change_all && h("button", {id: "roll-back", class: "push", onclick: () => confirmRollback(key, true, from)}, `Roll back to revision ${from}…`)),
   ...changesView(result, false));
   // A comparison reads the whole folder twice, so it runs on request only. A rejection is cheap, and is checked again.
   const task = new Task(async signal => {
-    result = await call("diff", {key, prefix: true, since: from}, signal);
+    moment ??= await momentOf(point, key, true, signal);
+    from = moment.earliest;
+    result = isCertain(moment) ? await call("diff", {key, prefix: true, since: from}, signal) : undefined;
     rejected = false;
+    if (!result) update(changes, momentView(moment, since));
     render();
   }, failure => {
     rejected = ["revision", "denied", "login"].includes(failure.kind);
@@ -85,14 +91,14 @@ function comparisonView(key, revision, changes, rights, submitted) {
   }, () => rejected ? storeStamp() : "");
   form.onsubmit = event => {
     event.preventDefault();
-    from = Number(since.value);
-    result = undefined;
+    point = since.value;
+    result = moment = undefined;
     submitted();
     update(changes, h("p", {class: "empty"}, "Comparing…"));
     task.start();
   };
   if (revision) since.value = String(revision);
-  return {form, task, render};
+  return {form, task, render, labeling: new Task(async () => describeField(since, "Changes since", ""), () => {}, viewStamp)};
 }
 
 /**
@@ -115,10 +121,12 @@ function beginView(rights) {
  */
 function glanceView(folder, {entries, next}) {
   if (!entries.length) return [h("p", {class: "empty"}, "No keys.")];
+  const timed = entries.some(entry => entry.by);
   return [
-    table(["Key", "Value", "Revision"], entries.map(entry => ({id: entry.key, cells: [
+    table(["Key", "Value", ...timed ? ["Last change"] : [], "Revision"], entries.map(entry => ({id: entry.key, cells: [
       [h("a", {class: "key", href: link({key: entry.key, folder: false, history: false})}, entry.key.slice(folder.length) || entry.key)],
       [h("code", {class: "excerpt"}, entry.value)],
+      ...timed ? [[attributionView(entry.by, false)]] : [],
       [String(entry.modified)],
     ]}))),
     next && h("p", {class: "hint"}, `The first ${plural(entries.length, "key")}. The tree lists all of them.`),

@@ -11,6 +11,7 @@ export const live = {
   revision: 0,
   /** @type {import("./api.js").Access | undefined} */
   access: undefined,
+  timed: false, // the cluster records times and authors
   readOnly: true, // until the process has said otherwise
   silence: "The console's process does not respond.", // the text for a poll without a response
   commands: {put: "", compact: ""}, // to paste, with the console's connection flags
@@ -26,7 +27,7 @@ const tasks = new Set();
 
 /** Returns a string that changes whenever a read of unchanged keys could have a different result. */
 export function viewStamp() {
-  return JSON.stringify([upheavals, live.access]);
+  return JSON.stringify([upheavals, live.access, live.timed]);
 }
 
 /** Returns a string that changes whenever a read could have a different result. */
@@ -103,8 +104,8 @@ let shown = Date.now(); // when the page last became visible; a hidden page does
 
 async function readPulse() {
   const began = Date.now(), past = [...tasks].filter(task => task.oldest).sort((a, b) => a.oldest - b.oldest).at(0);
-  const {revision, access, compacted} = await call("revision", {key: route().key, revision: past?.oldest});
-  Object.assign(live, {revision, access, servedAt: began});
+  const {revision, access, compacted, timed} = await call("revision", {key: route().key, revision: past?.oldest});
+  Object.assign(live, {revision, access, timed, servedAt: began});
   if (past && compacted) past.oldest = 0;
   if (compacted || trouble) upheavals++;
 }

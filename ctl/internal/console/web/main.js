@@ -4,19 +4,36 @@ import {call, failureOf} from "./api.js";
 import {hideClients, showClients} from "./clients.js";
 import {hideCluster, showCluster} from "./cluster.js";
 import {hideDetail, showDetail} from "./detail.js";
-import {byId, inputById} from "./dom.js";
+import {banner, byId, inputById, update} from "./dom.js";
 import {drafts} from "./drafts.js";
 import {startHealth} from "./health.js";
-import {live, startPolling} from "./live.js";
+import {live, startPolling, Task, viewStamp} from "./live.js";
 import {go, route} from "./route.js";
 import {hideServices, showServices} from "./services.js";
 import {hideSpace, showSpace} from "./space.js";
+import {describeField, isCertain, momentOf, momentView} from "./time.js";
 import {hideTree, render, showTree} from "./tree.js";
 
-const asOf = inputById("as-of");
+const asOf = inputById("as-of"), timeNote = byId("time-note");
+let noted = 0; // the revision that the note belongs to
+
+/** Goes to the field's point. An uncertain time leaves the page as it is. */
+const travel = new Task(async signal => {
+  // The tree shows all readable keys. If the roles are hidden, only the selection is known to be readable.
+  const {key, folder} = live.access?.hidden ? route() : {key: "", folder: true};
+  const moment = await momentOf(asOf.value.trim() || "0", key, folder, signal);
+  travel.stop();
+  noted = isCertain(moment) ? moment.earliest : route().revision;
+  update(timeNote, momentView(moment, asOf), key && moment.time && banner("note", `This holds only for ${key}.`));
+  if (isCertain(moment)) go({revision: noted});
+}, failure => {
+  travel.stop();
+  noted = route().revision;
+  update(timeNote, banner("bad", failure.message));
+}, () => "");
 
 const views = {
-  keys: {show: showKeys, hide: () => [hideTree(), hideDetail()]},
+  keys: {show: showKeys, hide: () => [travel.stop(), hideTree(), hideDetail()]},
   services: {show: showServices, hide: hideServices},
   clients: {show: showClients, hide: hideClients},
   space: {show: showSpace, hide: hideSpace},
@@ -25,6 +42,8 @@ const views = {
 
 function showKeys() {
   const {revision} = route();
+  travel.stop();
+  if (revision !== noted) update(timeNote);
   asOf.value = revision ? String(revision) : "";
   byId("keys").classList.toggle("past", revision > 0);
   for (const id of ["later", "now"]) byId(id).setAttribute("aria-disabled", String(!revision));
@@ -51,11 +70,17 @@ function step(by) {
 
 byId("earlier").onclick = () => step(-1);
 byId("later").onclick = () => step(1);
-byId("now").onclick = () => go({revision: 0});
+byId("now").onclick = () => {
+  travel.stop();
+  update(timeNote);
+  asOf.value = "";
+  go({revision: 0});
+};
 byId("time").onsubmit = event => {
   event.preventDefault();
-  go({revision: Number(asOf.value)});
+  travel.start();
 };
+new Task(async () => describeField(asOf, "As of", "now"), () => {}, viewStamp).start();
 addEventListener("draft", render);
 addEventListener("beforeunload", event => drafts.size && event.preventDefault());
 addEventListener("keydown", event => {

@@ -5,6 +5,7 @@ import {kindBadge, pastWords} from "./diff.js";
 import {banner, h, plural, update} from "./dom.js";
 import {storeStamp, Task} from "./live.js";
 import {link} from "./route.js";
+import {attributionView} from "./time.js";
 
 /** @import {RecentChange} from "./api.js" */
 
@@ -33,10 +34,11 @@ export function recentView() {
  * @param {RecentChange} change
  * @param {boolean} incomplete
  */
-function changeView({key, kind, revision, value, others, fold, repeats}, incomplete) {
+function changeView({key, kind, revision, value, others, fold, repeats, by}, incomplete) {
   return h("li", {"data-id": fold ? "fold " + fold : "key " + key}, kindBadge(kind, pastWords),
     h("a", {class: "key", href: link({key, folder: false, history: true})}, key),
     !repeats ? h("code", {class: "excerpt"}, value) : h("span", {class: "folded"}, `and ${plural(repeats, "earlier change")}`,
       ...fold.endsWith("/") ? [" of leased keys in ", h("a", {class: "key", href: link({key: fold, folder: true})}, fold)] : []),
-    h("span", {class: "hint"}, `revision ${revision}`, others > 0 && `, with ${incomplete ? "at least " : ""}${plural(others, "other key")}`));
+    h("span", {class: "hint"}, attributionView(by, false),
+      `revision ${revision}`, others > 0 && `, with ${incomplete ? "at least " : ""}${plural(others, "other key")}`));
 }
