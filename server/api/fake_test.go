@@ -105,7 +105,7 @@ func (b *fakeBackend) Propose(ctx context.Context, body state.Body) (*state.Resu
 	b.seq++
 	b.proposed++
 	id := state.RequestID{Member: fakeMember, Incarnation: fakeIncarnation, Boot: 1, Seq: b.seq}
-	batch := state.AppendBatch(nil, []state.Encoded{{ID: id, Term: fakeTerm, Caller: CallerOf(ctx), Body: encoded}})
+	batch := state.AppendTimedBatch(nil, 1, []state.Encoded{{ID: id, Term: fakeTerm, Caller: CallerOf(ctx), Body: encoded}})
 	var result *state.Result
 	err = b.state.Apply(b.index, fakeTerm, batch, func(_ state.RequestID, r *state.Result) { result = r })
 	if err != nil {

@@ -162,11 +162,18 @@ func (c *contender) rewrite(ctx context.Context, condition []*pb.Compare) (int64
 // write rewrites or deletes the key.
 func (c *contender) write(ctx context.Context, condition []*pb.Compare, op *pb.RequestOp) (result *state.Result, err error) {
 	txn := keyTxn(condition, op)
-	err = c.retry(ctx, func() error {
-		if result, err = c.service.backend.Propose(withCaller(context.WithoutCancel(ctx), c.root()), txn); err != nil {
+	propose := func(caller auth.Caller) error {
+		if result, err = c.service.backend.Propose(withCaller(context.WithoutCancel(ctx), caller), txn); err != nil {
 			return err
 		}
 		return result.Err
+	}
+	err = c.retry(ctx, func() error {
+		err := propose(c.caller(txn))
+		if errors.Is(err, auth.ErrDenied) || errors.Is(err, auth.ErrUserEmpty) { // the permissions have just changed
+			return propose(c.root())
+		}
+		return err
 	})
 	return result, err
 }
@@ -175,8 +182,22 @@ func keyTxn(condition []*pb.Compare, op *pb.RequestOp) state.Body {
 	return txnFromPB(&pb.TxnRequest{Compare: condition, Success: []*pb.RequestOp{op}})
 }
 
-// root returns the caller of the commands on the key. The client proved its permission for the key in join, and its
-// token may have expired since. The commands therefore run as root, a user that exists whenever auth is enabled.
+// caller returns the caller of a command on the key, whom the key's history names as the author. The client proved its
+// identity in join, so its token may have expired since. If the client has also lost its permission, the command runs as
+// root, because the key would otherwise block the queue.
+func (c *contender) caller(command state.Body) auth.Caller {
+	view := c.service.backend.Auth()
+	client := auth.Caller{Name: c.session.Name, Revision: view.Revision()}
+	switch {
+	case !view.Enabled():
+		return auth.Caller{}
+	case client.Name != "" && state.PermitKeys(view, client, command) == nil:
+		return client
+	}
+	return c.root()
+}
+
+// root returns a user that exists whenever auth is enabled.
 func (c *contender) root() auth.Caller {
 	return auth.Caller{Name: auth.Root, Revision: c.service.backend.Auth().Revision()}
 }

@@ -134,6 +134,33 @@ func TestLockNeedsPermission(t *testing.T) {
 	})
 }
 
+// The member deletes the key of a canceled call, but the history names the call's user.
+func TestCanceledLockKeepsItsAuthor(t *testing.T) {
+	for _, user := range []string{"", "bob"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTester(t)
+			s.leases(1, 2)
+			if user != "" {
+				s.authOn()
+				s.apply(&auth.RoleGrant{Role: "r", Permission: auth.Permission{Access: auth.ReadWrite, Key: []byte("b/"), End: []byte("b0")}})
+			}
+			if got := <-s.lockLater(as(user), "b", 1); got.err != nil {
+				t.Fatal(got.err)
+			}
+			ctx, cancel := context.WithCancel(as(user))
+			waits := s.lockLater(ctx, "b", 2)
+			poll.Until(s, "in the queue", func() bool { return s.has("b/2") })
+			cancel()
+			<-waits
+			s.svc.AwaitCleanup()
+			view, _ := s.b.View(bg, false)
+			if by, ok := view.KV.AttributionAt([]byte("b/2"), view.Revision()); s.has("b/2") || !ok || by.Time == 0 || by.User != user {
+				t.Errorf("the deletion has %+v, want the user %q", by, user)
+			}
+		})
+	}
+}
+
 type fakeObserver struct {
 	ctx  context.Context
 	told chan *v3electionpb.LeaderResponse

@@ -54,7 +54,8 @@ func (c *contender) deleteUnshared(ctx context.Context) (deleted bool) {
 func (c *contender) deleteUnawaited() {
 	if c.unclaimed == c.created {
 		unshared := append(created(c.key, c.created), modified(c.key, c.created)...)
-		c.service.backend.ProposeUnawaited(c.root(), keyTxn(unshared, deleteOp(c.key)))
+		txn := keyTxn(unshared, deleteOp(c.key))
+		c.service.backend.ProposeUnawaited(c.caller(txn), txn)
 	}
 }
 
