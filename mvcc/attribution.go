@@ -71,7 +71,7 @@ func (v *View) AttributionAt(key []byte, rev int64) (Attribution, bool) {
 		return Attribution{}, false
 	}
 	at, ok := it.versionAt(rev)
-	if !ok || !v.shows(it, &at) {
+	if !ok || !v.shows(it, &at) || at.tombstone() && at.main == v.compacted { // see unindex.go
 		return Attribution{}, false
 	}
 	return v.users.decode(at.load().attribution), true

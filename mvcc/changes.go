@@ -33,8 +33,10 @@ func (v *View) Changes(key, end []byte, after int64, before Revision) iter.Seq[C
 	return func(yield func(Change) bool) {
 		w := changeWalk{view: v, keys: spanOf(key, end), before: before, yield: yield}
 		w.stopped = w.keys.empty()
-		w.walkDownTo(max(after, v.compacted), w.readIndexed)
-		w.walkDownTo(max(after, v.compacted-1), w.readCompacted)
+		if v.unindexed != 0 {
+			w.walkDownTo(max(after, v.unindexed), w.readIndexed)
+			w.walkDownTo(max(after, v.unindexed-1), w.readUnindexed)
+		}
 		w.walkDownTo(after, w.readIndexed)
 	}
 }
@@ -71,26 +73,51 @@ const recordsPerChange = 64
 // readIndexed yields changes from the history, up to the first chunk that has few changes in the range, and then from the index.
 func (w *changeWalk) readIndexed() {
 	for i := w.lastChunk(); i >= 0 && !w.keys.single && w.continues(); i-- {
-		found, records := w.readChunk(i)
-		for _, at := range slices.Backward(found) {
-			if it := w.view.tree.get(at.key()); !w.stopped && it != nil && w.view.shows(it, &at) {
-				w.emit(w.view.change(it, it.find(at.revision())))
-			}
-		}
-		if len(found)*recordsPerChange < records {
+		if found, records := w.emitChunk(i); found*recordsPerChange < records {
 			break
 		}
 	}
-	w.searchIndex()
+	for large := w.searchIndex(); large != 0; large = w.searchIndex() {
+		w.readRevision(large)
+	}
 }
 
-// readCompacted yields the changes of the compacted revision. It reads only the history, because the index may lack the
-// tombstones (unindex.go).
-func (w *changeWalk) readCompacted() {
+// readRevision yields the changes of one revision from the history.
+func (w *changeWalk) readRevision(rev int64) {
+	w.before = Revision{Main: rev + 1}
+	for i := w.lastChunk(); i >= 0 && w.continues() && (Revision{Main: rev}).Less(w.before); i-- {
+		w.emitChunk(i)
+	}
+	if (Revision{Main: rev}).Less(w.before) { // a node's newest revision may be older than all remaining records
+		w.before = Revision{Main: rev}
+	}
+}
+
+// emitChunk yields the wanted changes in the history's i-th chunk. It returns their number, and that of the records.
+func (w *changeWalk) emitChunk(i int) (changes, records int) {
+	found, records := w.readChunk(i)
+	for _, at := range slices.Backward(found) {
+		if it := w.view.tree.get(at.key()); !w.stopped && it != nil && w.view.shows(it, &at) {
+			w.emit(w.view.change(it, it.find(at.revision())))
+		}
+	}
+	return len(found), records
+}
+
+// readUnindexed yields the tombstones that compaction may have removed from the index (unindex.go). Those tombstones are
+// in key order, so the first record of a chunk tells whether the chunk, or an earlier chunk, can have a key of the range.
+func (w *changeWalk) readUnindexed() {
 	for i := w.lastChunk(); i >= 0 && w.continues(); i-- {
+		first, _, _ := w.view.log.chunks[i].read(0)
+		if first.rev.Main == w.view.unindexed && !w.keys.below(first.key) {
+			continue
+		}
 		found, _ := w.readChunk(i)
 		for _, at := range slices.Backward(found) {
 			w.emit(w.view.describe(at))
+		}
+		if bytes.Compare(first.key, w.keys.lo) <= 0 {
+			return
 		}
 	}
 }
@@ -118,18 +145,31 @@ func (w *changeWalk) readChunk(i int) (found []version, records int) {
 	return found, records
 }
 
-// searchIndex yields the remaining changes by a best-first search of the index.
-func (w *changeWalk) searchIndex() {
+// tiedNodesMax is the number of index nodes with the same newest revision that searchIndex expands.
+const tiedNodesMax = 32
+
+// searchIndex yields the remaining changes by a best-first search of the index, and returns 0. The search would have to
+// queue all changes of a revision before it could yield the first. It therefore stops before a large revision, and returns
+// that revision.
+func (w *changeWalk) searchIndex() (large int64) {
 	queue := &candidates{{node: w.view.tree.root}}
-	for queue.Len() > 0 && w.continues() {
+	for tiedAt, tied := int64(0), 0; queue.Len() > 0 && w.continues(); {
 		next := heap.Pop(queue).(candidate)
-		if next.node != nil {
-			w.expand(queue, next.node)
+		if next.node == nil {
+			w.emit(w.view.change(next.item, next.position))
+			w.offer(queue, next.item, next.position-1)
 			continue
 		}
-		w.emit(w.view.change(next.item, next.position))
-		w.offer(queue, next.item, next.position-1)
+		if next.newest.Main != tiedAt {
+			tiedAt, tied = next.newest.Main, 0
+		}
+		tied++
+		if tied > tiedNodesMax && tiedAt < w.before.Main {
+			return tiedAt
+		}
+		w.expand(queue, next.node)
 	}
+	return 0
 }
 
 // expand queues the children of n, or the newest wanted version of each of its keys.
@@ -182,14 +222,14 @@ func (q *candidates) Pop() any {
 	return last
 }
 
-// shows reports whether the version at, which has the key of the item, is above the compacted revision, or was current at that
-// revision. The result doesn't depend on the progress of physical compaction.
+// shows reports whether the version at, which has the key of the item, is above the compacted revision, or is a version that the
+// compaction keeps. The index may still have other versions.
 func (v *View) shows(it *item, at *version) bool {
 	if at.main > v.compacted {
 		return true
 	}
 	current, ok := it.versionAt(v.compacted)
-	return ok && !current.tombstone() && current.revision() == at.revision()
+	return ok && (!current.tombstone() || current.main == v.compacted) && current.revision() == at.revision()
 }
 
 // change describes the key's version at the given position.

@@ -190,3 +190,41 @@ func TestRevisionAt(t *testing.T) {
 		}
 	}
 }
+
+// A large deletion is followed by so many unrelated changes that the walk turns to the index.
+func TestChangesOfALargeRevision(t *testing.T) {
+	const keys = 50_000
+	s := numberedStore(t, keys)
+	if _, err := s.DeleteRange(&DeleteRangeRequest{Key: []byte("k/"), End: []byte("k0")}, nil); err != nil {
+		t.Fatal(err)
+	}
+	deletion := s.Revision()
+	for range 20_000 {
+		mustPut(t, s, []byte("other"), nil)
+	}
+	changes := func(limit int) (n int) {
+		for c := range s.View().Changes(numberedKey(1000), numberedKey(keys-1000), 0, Revision{}) {
+			if want := numberedKey(keys - 1001 - n%(keys-2000)); string(c.KV.Key) != string(want) || (c.KV.Version == 0) != (n < keys-2000) {
+				t.Fatalf("change %d is %+v, want key %s", n, c, want)
+			}
+			n++
+			if n == limit {
+				break
+			}
+		}
+		return n
+	}
+	if bytes := allocated(func() { changes(1) }); bytes > 4<<20 {
+		t.Errorf("the first change allocates %d bytes", bytes)
+	}
+	if n := changes(-1); n != 2*(keys-2000) {
+		t.Errorf("%d changes", n)
+	}
+	if err := s.Compact(deletion); err != nil {
+		t.Fatal(err)
+	}
+	finishCompactions(t, s)
+	if n := changes(-1); n != keys-2000 {
+		t.Errorf("%d changes after the compaction", n)
+	}
+}

@@ -43,8 +43,8 @@ func (l *Loader) scanVersions(records []byte) (independent bool, size int) {
 		_ = head.uvarint() // rank
 		l.versions.main += int64(head.uvarint())
 		// In memory, a record takes about as much as its remaining encoded fields, plus a varint for its absolute
-		// main revision, plus about one byte for the field that counts reclaimable bytes.
-		size += len(head.b) + (bits.Len64(uint64(l.versions.main))+6)/7 + 1
+		// main revision, plus about one byte each for the count of reclaimable bytes and the attribution's tag.
+		size += len(head.b) + (bits.Len64(uint64(l.versions.main))+6)/7 + 2
 		_ = head.uvarint() // sub-revision
 		independent = independent && l.kv.MayBeFirst(l.versions.main, int64(head.uvarint()))
 	}
