@@ -31,7 +31,7 @@ var wallClocks = map[string]string{
 	"server/internal/driver/replica.go":          "the time that a leader records with its entries, which orders and deletes nothing",
 	"server/api/history.go":                      "turns \"10m ago\" into a time, which the command prints with the revision that it chose",
 	"ctl/internal/keys/changeset/attribution.go": "shows a recorded time, and reads no clock",
-	"ctl/internal/keys/changeset/moment.go":      "sends the time that a user has named, and reads no clock",
+	"ctl/internal/keys/changeset/moment.go":      "sends the time that a user has named; a clock that disagrees with the member's only makes that time ambiguous",
 	"ctl/internal/keys/changeset/point.go":       "rejects a time before 1970",
 	"ctl/internal/console/protobuf.go":           "shows a timestamp that Kubernetes has stored, and reads no clock",
 }

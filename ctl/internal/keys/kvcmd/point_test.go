@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -138,8 +139,14 @@ func TestUncertainTimes(t *testing.T) {
 	}
 	now := changeset.Point{Ago: new(time.Duration)}
 	ambiguous := f.storeWith(func(r *historypb.RevisionAtResponse) error { r.Earliest, r.Latest = 2, 4; return nil })
+	var first sync.Once
+	slowMember := f.storeWith(func(r *historypb.RevisionAtResponse) error {
+		first.Do(func() { r.Time, r.Earliest, r.Latest = r.Time-time.Hour.Milliseconds(), 3, 3 })
+		return nil
+	})
 	for want, s := range map[string]changeset.Store{
 		"pass a revision from 2 to 4 as --to": ambiguous,
+		"pass a revision from 3 to 4 as --to": slowMember,
 		"holdfast format raise":               f.storeWith(func(r *historypb.RevisionAtResponse) error { r.Recorded = false; return nil }),
 		"etcd or an older Holdfast: pass a revision as --to": f.storeWith(func(*historypb.RevisionAtResponse) error {
 			return status.Error(codes.Unimplemented, "unknown service")
