@@ -66,15 +66,10 @@ func (v *View) TimedSince() TimeMark { return v.timedSince }
 // AttributionAt returns the time and the author of the key's newest version at or below the revision rev. It returns false
 // if the view has no such version.
 func (v *View) AttributionAt(key []byte, rev int64) (Attribution, bool) {
-	it := v.tree.get(key)
-	if it == nil {
-		return Attribution{}, false
+	for c := range v.Changes(key, nil, 0, Revision{Main: min(max(rev, 0), v.rev) + 1}) {
+		return c.Attribution, true
 	}
-	at, ok := it.versionAt(rev)
-	if !ok || !v.shows(it, &at) || at.tombstone() && at.main == v.compacted { // see unindex.go
-		return Attribution{}, false
-	}
-	return v.users.decode(at.load().attribution), true
+	return Attribution{}, false
 }
 
 // encodedAttribution holds what the store derives once for all records of an Attribution.

@@ -113,7 +113,7 @@ func (h *timedHistory) check() {
 		if c.Prev != nil {
 			change.prev = string(c.Prev.Value)
 		}
-		if by, ok := v.AttributionAt(c.KV.Key, c.Revision.Main); (ok || c.KV.Version > 0) && by != c.Attribution {
+		if by, ok := v.AttributionAt(c.KV.Key, c.Revision.Main); !ok || by != c.Attribution {
 			h.t.Fatalf("AttributionAt: %+v, %v for %+v", by, ok, change)
 		}
 		got = append(got, change)
@@ -164,9 +164,9 @@ func TestRevisionAt(t *testing.T) {
 		"at a change":                       {[]int64{10, 20, 30}, 0, 20, exact(3)},
 		"after all changes":                 {[]int64{10, 20, -30}, 0, 25, exact(4)},
 		"before the first record":           {[]int64{10, 20}, 0, 9, tooOld(1)},
-		"no times":                          {[]int64{0, 0}, 0, 9, Moment{Earliest: 1, Latest: 1, TooOld: true}},
+		"no times":                          {[]int64{0, 0}, 0, 9, Moment{Earliest: 1, Latest: 3, TooOld: true}},
 		"after the upgrade":                 {[]int64{0, 0, -10, 20}, 0, 15, exact(4)},
-		"before the upgrade":                {[]int64{0, 0, -10, 20}, 0, 5, tooOld(1)},
+		"before the upgrade":                {[]int64{0, 0, -10, 20}, 0, 5, Moment{Earliest: 1, Latest: 3, Recorded: true, TooOld: true}},
 		"after the compacted revision":      {[]int64{10, -20, 30}, 3, 25, exact(3)},
 		"before the compacted revision":     {[]int64{10, -20, 30}, 3, 15, tooOld(3)},
 		"clock went back":                   {[]int64{10, 40, 20, 50}, 0, 30, either(2, 4)},

@@ -7,7 +7,8 @@ type Moment struct {
 	// Earliest and Latest are equal if the time identifies the state of the range. Otherwise the time is ambiguous, because
 	// a clock went back or a change has no usable time, and the state is that of a revision from Earliest to Latest.
 	Earliest, Latest int64
-	// TooOld means that the time precedes the recorded history. Earliest and Latest are then the oldest readable revision.
+	// TooOld means that the time precedes the recorded history. Earliest is then the oldest readable revision, and
+	// Latest is the last revision before the times begin.
 	TooOld bool
 	// Recorded is false if the store has never recorded a time. TooOld is then set too.
 	Recorded bool
@@ -42,7 +43,7 @@ func (v *View) RevisionAt(key, end []byte, time, now int64) Moment {
 	m := Moment{Earliest: max(firstAfter-1, oldest), Latest: max(firstAfter-1, lastBefore), Recorded: v.timedSince != TimeMark{}}
 	switch {
 	case lastBefore == 0:
-		m.Earliest, m.Latest, m.TooOld = oldest, oldest, true
+		m.Earliest, m.Latest, m.TooOld = oldest, max(m.Latest, start.Revision, oldest), true
 	case untimed:
 		v.eachTime(keys, start, func(rev, at int64) {
 			if (at == 0 || at > horizon) && rev > lastBefore {

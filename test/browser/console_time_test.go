@@ -60,7 +60,7 @@ func TestConsoleUndoByTime(t *testing.T) {
 	c.open("folder", "app/")
 	c.uncertainTimes()
 	c.enter("#as-of", before.Format(time.DateTime))
-	c.shows("#time-note", fmt.Sprintf("Revision %d is the state at %s.000+05:45", good, before.Format(time.DateTime)))
+	c.shows("#time-note", fmt.Sprintf("Revision %d is the state of these keys at %s.000+05:45", good, before.Format(time.DateTime)))
 	c.shows("#changes", "k00 right", "by dev")
 	c.bothWidths("time-past")
 	c.click("#now")
@@ -68,7 +68,7 @@ func TestConsoleUndoByTime(t *testing.T) {
 	c.holds("#time-note", "!e")
 
 	c.enter("#since", before.Format(time.DateTime))
-	c.shows("#changes", fmt.Sprintf("Revision %d is the state at", good), "50 keys changed")
+	c.shows("#changes", fmt.Sprintf("Revision %d is the state of these keys at", good), "50 keys changed")
 	c.bothWidths("time-compare")
 	c.click("#roll-back")
 	c.confirm("Roll back 50 keys", fmt.Sprint("to revision ", good))

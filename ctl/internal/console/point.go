@@ -14,7 +14,7 @@ const revisionMax = 1<<53 - 1
 type moment struct {
 	Earliest int64  `json:"earliest"`
 	Latest   int64  `json:"latest"`
-	TooOld   bool   `json:"too_old"` // both revisions are the oldest readable revision
+	TooOld   bool   `json:"too_old"` // Earliest is the oldest readable revision
 	Time     string `json:"time"`    // RFC 3339; "" if the point is a revision
 }
 

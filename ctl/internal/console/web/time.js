@@ -89,12 +89,13 @@ export function isCertain(moment) {
 export function momentView(moment, field) {
   const {earliest, latest, too_old: tooOld, time} = moment;
   if (!time) return undefined;
-  if (isCertain(moment)) return banner("note", `Revision ${earliest} is the state at `, timeView(time, true), ".");
+  if (isCertain(moment)) return banner("note", `Revision ${earliest} is the state of these keys at `, timeView(time, true), ".");
   const choice = (/** @type {number} */ revision) => h("button", {type: "button", class: "more", onclick: () => {
     field.value = String(revision);
     field.form?.requestSubmit();
   }}, `revision ${revision}`);
   return banner("warn", timeView(time, true), ...tooOld
-    ? [" is before the recorded history. Choose the oldest readable state, ", choice(earliest), ", or enter a later revision."]
-    : [" is ambiguous, because a clock went back or a change has no time. Choose ", choice(earliest), " or ", choice(latest), latest - earliest > 1 ? ", or enter a revision between them." : "."]);
+    ? [" is before the recorded history. Choose the oldest readable state, ", choice(earliest),
+      ...earliest < latest ? [", the last state without a time, ", choice(latest)] : [], ", or enter a later revision."]
+    : [" is ambiguous, because clocks disagree or a change has no time. Choose ", choice(earliest), " or ", choice(latest), latest - earliest > 1 ? ", or enter a revision between them." : "."]);
 }

@@ -23,13 +23,16 @@ type Moment struct {
 	Time time.Time
 	// Earliest is below Latest if the time is ambiguous, because clocks disagree or a change has no time.
 	Earliest, Latest int64
-	// TooOld means that the time precedes the recorded history. Both revisions are then the oldest readable revision.
+	// TooOld means that the time precedes the recorded history. Earliest is then the oldest readable revision, and
+	// Latest is the last revision before the times begin.
 	TooOld bool
 }
 
 // Doubt says why the revision is uncertain, or returns "".
 func (m Moment) Doubt() string {
 	switch {
+	case m.TooOld && m.Earliest < m.Latest:
+		return fmt.Sprintf("%s is before the recorded history, and revisions %d to %d have no times", TimeText(m.Time), m.Earliest, m.Latest)
 	case m.TooOld:
 		return fmt.Sprintf("%s is before the recorded history, whose oldest readable revision is %d", TimeText(m.Time), m.Earliest)
 	case m.Earliest < m.Latest:

@@ -110,6 +110,8 @@ func (c *history) printLive(ctx context.Context, cmd *cobra.Command, s changeset
 func (c *history) noChanges(h *changeset.History, after int64) error {
 	advice := adviceForEmpty(c.keys[0])
 	switch {
+	case after > h.Revision:
+		return fmt.Errorf("--from (revision %d) is later than --to (revision %d): swap the two", after, h.Revision)
 	case after != 0 && h.Compacted == 0:
 		return fmt.Errorf("no change after revision %d and up to revision %d: pass an earlier --from, or %s", after, h.Revision, advice)
 	case h.Compacted != 0:

@@ -74,9 +74,9 @@ func (p *point) moment(ctx context.Context, s changeset.Store, keys changeset.Se
 	return m, err
 }
 
-// chosen says which revision a time has selected.
+// chosen says which revision a time has selected. Other keys may have changed between that time and that revision.
 func (p *point) chosen(revision int64, at string) string {
-	return fmt.Sprintf("Using revision %d for --%s, the state at %s.", revision, p.name, at)
+	return fmt.Sprintf("Using revision %d for --%s, the state of these keys at %s.", revision, p.name, at)
 }
 
 // forReading returns the point's revision, and names the revision of a time on stderr. Of an ambiguous time, --from
@@ -108,7 +108,7 @@ func (p *point) forWriting(ctx context.Context, s changeset.Store, keys changese
 	switch {
 	case err != nil:
 		return m, err
-	case m.TooOld:
+	case m.TooOld && m.Earliest == m.Latest:
 		return m, fmt.Errorf("%s: pass --%s %d or a later revision from holdfast kv history, or read a continuous backup with --archive DIR", m.Doubt(), p.name, m.Earliest)
 	case m.Doubt() != "":
 		return m, fmt.Errorf("%s: list the changes with holdfast kv history --from %[3]d --to %[4]d, and pass a revision from %[3]d to %[4]d as --%[2]s", m.Doubt(), p.name, m.Earliest, m.Latest)

@@ -79,7 +79,7 @@ func TestUndoByTimeWithOnePrefix(t *testing.T) {
 	}
 	holdfast.Expect(t, "kv diff /app/ --prefix --from "+before+as("alice"), 0, "+ db9", "to 4: 1 addition, 1 change")
 	for _, command := range []string{"history /app/ --prefix --to ", "diff /app/ --from-time ", "rollback /app/ --prefix --to "} {
-		holdfast.ExpectStderr(t, "kv "+command+before+as("alice"), "Using revision ", "the state at "+before)
+		holdfast.ExpectStderr(t, "kv "+command+before+as("alice"), "Using revision ", "the state of these keys at "+before)
 	}
 	holdfast.Expect(t, "kv diff /app/ --from 2"+as("alice"), 0, "From revision 2 to 5: no differences")
 }
