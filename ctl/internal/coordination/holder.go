@@ -25,7 +25,7 @@ type holder struct {
 	ttl                      cli.TTL
 	wait, killAfter, holdFor duration
 	noWait, timeoutGiven     bool
-	conflictCode             uint8 // the exit code if another process holds the lock
+	conflictCode             int // the exit code if another process holds the lock
 	election                 bool
 	name, value              string
 
@@ -47,7 +47,7 @@ func (h *holder) bind(cmd *cobra.Command) {
 	cmd.Flags().Var(&h.ttl, "ttl", "TTL of the lease, and so the delay after a holder crashes: 30, 30s or 5m")
 	cmd.Flags().BoolVar(&h.noWait, "no-wait", false, "exit with code 75 instead of waiting for another holder")
 	cmd.Flags().Var(&h.wait, "wait", "exit with code 75 after waiting this long for another holder: 30, 30s or 5m")
-	cmd.Flags().Uint8VarP(&h.conflictCode, "conflict-exit-code", "E", exitBusy, "exit with this `CODE` instead of 75; with 0, also print no error, as for cron")
+	cmd.Flags().IntVarP(&h.conflictCode, "conflict-exit-code", "E", exitBusy, "exit with this `CODE` instead of 75; with 0, also print no error, as for cron")
 	h.killAfter.Duration = time.Minute
 	cmd.Flags().Var(&h.killAfter, "kill-after", "time for COMMAND's remaining processes to finish after COMMAND has exited; 0 for no limit")
 }
@@ -55,6 +55,8 @@ func (h *holder) bind(cmd *cobra.Command) {
 // checkFlags refuses flags that contradict each other.
 func (h *holder) checkFlags(hasCommand bool) error {
 	switch {
+	case h.conflictCode < 0 || h.conflictCode > 255:
+		return fmt.Errorf("--conflict-exit-code is %d, which is no exit code: pass 0 to 255", h.conflictCode)
 	case h.conflictCode != exitBusy && !h.noWait && !h.wait.given:
 		return errors.New("--conflict-exit-code has no effect on a wait without a limit: add --no-wait or --wait")
 	case h.noWait && h.wait.given:

@@ -77,7 +77,7 @@ func (h *holder) conflict(at position, err error) error {
 	if h.conflictCode == 0 && (at.first.Lease == 0 || at.ahead.Lease == 0) {
 		return cli.ExitWith(exitBusy, err)
 	}
-	return cli.ExitWith(int(h.conflictCode), err)
+	return cli.ExitWith(h.conflictCode, err)
 }
 
 // String describes the preceding key and the holder, for a place that isn't the first.
