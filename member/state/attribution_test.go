@@ -28,7 +28,7 @@ func TestRevisionsRecordTimeAndAuthor(t *testing.T) {
 	wantChanges(t, f.State, "expired {50  7}", "revoked {50 root 0}", "new {50 root 0}", "revoked {100  0}", "expired {100  0}", "old {0  0}")
 	f.as("root", &CompactRequest{Revision: f.Revision()})
 	f.CompactStep(1000)
-	wantChanges(t, f.State, "new {50 root 0}", "old {0  0}")
+	wantChanges(t, f.State, "expired {50  7}", "new {50 root 0}", "old {0  0}") // the deletion is at the compacted revision
 }
 
 // wantChanges checks the history of s, newest first, and that of a copy that is loaded from a snapshot.
