@@ -27,6 +27,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/member/recovery"
+	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
@@ -89,6 +90,7 @@ func newKeys(stored peering.StoredKeys, others ...string) *peering.Keyring {
 func (s *stranger) connect(t *testing.T, to uint64, url string) error {
 	client, roster := s.client(t, url)
 	hello := transport.Hello{Cluster: roster.Cluster, From: s.id, Incarnation: 1, Nonce: 1, ReadsConfirmations: true, ElectionMicros: 1e6, History: roster.History.Encode()}
+	hello.Format = replica.FormatMax
 	for _, bound := range roster.History.Bound {
 		if bound.Member == s.id {
 			hello.Incarnation = bound.Incarnation
