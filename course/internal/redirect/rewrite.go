@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // alias is the name of package simos in a rewritten file.
@@ -95,11 +96,11 @@ func (r *rewriter) noteImport(spec *ast.ImportSpec) {
 	}
 }
 
-var linkname = regexp.MustCompile(`^//go:linkname\s+\S+\s+((?:\S*/)?\w+)\.(\S+)`)
+var linkname = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^//go:linkname\s+\S+\s+((?:\S*/)?\w+)\.(\S+)`) })
 
 // noteLinkname refuses a directive that reaches a package with a rule, because that access needs no import.
 func (r *rewriter) noteLinkname(comment *ast.Comment) {
-	target := linkname.FindStringSubmatch(comment.Text)
+	target := linkname().FindStringSubmatch(comment.Text)
 	if target == nil {
 		return
 	}
@@ -187,12 +188,14 @@ func (r *rewriter) apply(text []byte, start token.Pos) (result []byte) {
 }
 
 // systemCall matches the instructions that enter the kernel, and the symbols of package syscall.
-var systemCall = regexp.MustCompile(`\b(SYSCALL|SYSENTER|SVC|SWI|ECALL|INT\s+\$0x80)\b|\bsyscall·`)
+var systemCall = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\b(SYSCALL|SYSENTER|SVC|SWI|ECALL|INT\s+\$0x80)\b|\bsyscall·`)
+})
 
 // assemblyRefusals returns the system calls of an assembly file. Other assembly, such as a checksum, stays as it is.
 func assemblyRefusals(name, text string) (refusals []Refusal) {
 	for i, line := range strings.Split(text, "\n") {
-		if code, _, _ := strings.Cut(line, "//"); systemCall.MatchString(code) {
+		if code, _, _ := strings.Cut(line, "//"); systemCall().MatchString(code) {
 			refusals = append(refusals, Refusal{File: name, Line: i + 1, What: "a system call in assembly"})
 		}
 	}
