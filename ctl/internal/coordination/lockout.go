@@ -13,7 +13,7 @@ import (
 // or change a password back, without stopping that user's services.
 const lockoutAfter = 10 * time.Second
 
-// lockout notices that the cluster refuses this process's credentials for good. A process reads its password or token
+// lockout notices that the cluster permanently refuses this process's credentials. A process reads its password or token
 // only at its start, so only a restart can help. A denied permission doesn't count, because a restart changes nothing.
 type lockout struct {
 	end time.Duration // a reading of uptime, from which a refusal is final; 0 unless the last login was refused
