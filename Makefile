@@ -234,7 +234,7 @@ experiments: ## regenerate the plots and tables of docs/lab/experiments.md
 mutants: ## mutation testing: check that the simulator detects each written bug (needs a clean commit; resumes)
 	$(GO) run ./sim/mutants; code=$$?; $(GO) run ./sim/mutants -readme && exit $$code
 
-mutants-generated: ## mutation testing with mechanical bugs: dropped syncs, ignored disk errors and drawn guards (resumes); MUTANTS_ARGS='-seed 3' draws new guards
+mutants-generated: ## mutation testing with mechanical bugs: guards, syncs and disk errors (resumes); MUTANTS_ARGS='-estimate 2' draws other kinds
 	$(GO) run ./sim/mutants/generated $(MUTANTS_ARGS)
 
 labs: ## grade the production code, the empty workspace and wrong solutions in every lab; try sim --bug (minutes)

@@ -6,7 +6,8 @@ var results = []string{
 	// Pages with a figure that a check measures.
 	"docs/lab/benchmarks.md", "docs/lab/search.md", "sim/README.md", "sim/MAINTAINING.md", "sim/operator/README.md",
 	// The mutation tests.
-	"sim/mutants/README.md", "sim/mutants/results.ndjson", "sim/mutants/generated/seed-*",
+	"sim/mutants/README.md", "sim/mutants/results.ndjson",
+	"sim/mutants/generated/README.md", "sim/mutants/generated/results.ndjson", "sim/mutants/generated/estimate.txt",
 }
 
 // WithoutResults returns the last arguments of a Git command, run in the root, that concerns all files except the results

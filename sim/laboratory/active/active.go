@@ -2,8 +2,8 @@
 // which therefore can't be internal to sim.
 //
 // A run reaches a mutant when the mutant would change a value: a dropped guard's condition is true, a shifted
-// comparison has equal operands, a disk call fails, or a dropped sync is called. A run that doesn't reach a
-// mutant can't kill the mutant.
+// comparison has equal operands, a disk call fails, or a dropped sync, an assignment or a constant is executed. A run
+// that doesn't reach a mutant can't kill the mutant.
 package active
 
 import (
@@ -25,7 +25,7 @@ const (
 	// ReachVariable names a file. The process appends a mutant's number when it has reached the mutant 1, 2, 4, … times.
 	ReachVariable = "GENERATED_MUTANT_REACH"
 	// NumberMax is the highest number of a mutant.
-	NumberMax = 1<<14 - 1
+	NumberMax = 1<<15 - 1
 )
 
 var (
@@ -56,6 +56,21 @@ func record(n int) {
 
 // Guard returns a guard's condition, or false for the active mutant.
 func Guard(n int, condition bool) bool { return condition && !reached(n) }
+
+// Force returns a condition, or true for the active mutant.
+func Force(n int, condition bool) bool { return condition || reached(n) }
+
+type integer interface {
+	~int | ~int8 | ~int16 | ~int32 | ~int64 | ~uint | ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~uintptr
+}
+
+// Raise returns a constant, or the constant plus 1 for the active mutant.
+func Raise[T integer](n int, constant T) T {
+	if reached(n) {
+		return constant + 1
+	}
+	return constant
+}
 
 // Less returns a < b, or a <= b for the active mutant.
 func Less[T cmp.Ordered](n int, a, b T) bool { return a < b || a == b && reached(n) }

@@ -26,16 +26,16 @@ var engine = deterministic.Mutated()
 // drivers use the packages that precede them in engine, so their tests can kill those packages' mutants.
 var drivers = []string{"member/state", "member/replica", "member/recovery"}
 
-// overlay is a copy of some packages that contains all their mutants.
+// overlay is a copy of some packages that contains chosen mutants.
 type overlay struct {
 	dir     string // holds the rewritten files and the programs
 	mutants []*mutant
-	replace map[string]string
+	files   []*rewriter
 }
 
-// newOverlay rewrites the packages, whose names are relative to the working directory.
+// newOverlay finds the mutants of the packages, whose names are relative to the working directory.
 func newOverlay(dir string, packages []string) (*overlay, error) {
-	o := &overlay{dir: dir, replace: map[string]string{}}
+	o := &overlay{dir: dir}
 	positions := token.NewFileSet()
 	imports, err := newImporter(positions, packages)
 	if err != nil {
@@ -49,11 +49,31 @@ func newOverlay(dir string, packages []string) (*overlay, error) {
 	if len(o.mutants) > active.NumberMax {
 		return nil, fmt.Errorf("the source has %d mutants, more than active.NumberMax; raise that constant", len(o.mutants))
 	}
-	text, err := json.Marshal(map[string]any{"Replace": o.replace})
-	if err != nil {
-		return nil, err
+	return o, nil
+}
+
+// write rewrites the files that have one of the mutants.
+func (o *overlay) write(mutants []*mutant) error {
+	chosen := map[int]bool{}
+	for _, m := range mutants {
+		chosen[m.number] = true
 	}
-	return o, os.WriteFile(o.file(), text, 0o600)
+	replace := map[string]string{}
+	for _, r := range o.files {
+		text := r.rewrite(chosen)
+		if text == "" {
+			continue
+		}
+		replace[r.name] = o.path(r.name) + ".txt" // not a Go file, or ./... would match the directory
+		if err := os.WriteFile(replace[r.name], []byte(text), 0o600); err != nil {
+			return err
+		}
+	}
+	text, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(o.file(), text, 0o600)
 }
 
 func (o *overlay) file() string { return filepath.Join(o.dir, "overlay.json") }
@@ -89,32 +109,36 @@ func (o *overlay) addPackage(positions *token.FileSet, imports types.Importer, d
 		}
 		trees = append(trees, tree)
 	}
-	info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
+	info := &types.Info{
+		Uses:   map[*ast.Ident]types.Object{},
+		Types:  map[ast.Expr]types.TypeAndValue{},
+		Scopes: map[ast.Node]*types.Scope{},
+	}
 	config := types.Config{Importer: imports}
-	if _, err := config.Check(dir, positions, trees, info); err != nil {
+	checked, err := config.Check(dir, positions, trees, info)
+	if err != nil {
 		return err
 	}
 	for _, tree := range trees {
-		if err := o.addFile(positions.File(tree.Pos()), tree, info); err != nil {
+		if err := o.addFile(&rewriter{file: positions.File(tree.Pos()), tree: tree, pkg: checked, info: info}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (o *overlay) addFile(file *token.File, tree *ast.File, info *types.Info) error {
-	source, err := os.ReadFile(file.Name())
+func (o *overlay) addFile(r *rewriter) error {
+	r.name = r.file.Name()
+	source, err := os.ReadFile(r.name)
 	if err != nil {
 		return err
 	}
-	r := rewriter{name: file.Name(), source: string(source), file: file, info: info, mutants: o.mutants}
-	text := r.rewrite(tree)
-	if text == "" {
-		return nil
-	}
-	o.mutants = r.mutants
-	o.replace[r.name] = o.path(r.name) + ".txt" // not a Go file, or ./... would match the directory
-	return os.WriteFile(o.replace[r.name], []byte(text), 0o600)
+	r.source = string(source)
+	r.earlier = len(o.mutants)
+	r.find()
+	o.mutants = append(o.mutants, r.mutants...)
+	o.files = append(o.files, r)
+	return nil
 }
 
 func (o *overlay) path(name string) string {

@@ -1,21 +1,22 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
 )
 
-// campaign judges a sample: first in the simulators, then the survivors in the unit tests.
+// campaign judges a sample.
 type campaign struct {
 	overlay *overlay
 	results []*result
 	last    map[string]result // the published results, by ID
 }
 
-func newCampaign(o *overlay, sample []*mutant, resultsFile string) (*campaign, error) {
-	labels, err := readLabels()
+func newCampaign(o *overlay, sample []*mutant) (*campaign, error) {
+	labels, err := readLabels(labelsDir)
 	if err != nil {
 		return nil, err
 	}
@@ -24,66 +25,90 @@ func newCampaign(o *overlay, sample []*mutant, resultsFile string) (*campaign, e
 		c.results = append(c.results, &result{mutant: m, label: labels[m.id()], ID: m.id()})
 	}
 	c.last, err = readResults(resultsFile)
-	return c, err
-}
-
-func (c *campaign) simulate() error {
-	fmt.Fprintf(os.Stderr, "compiling the simulators for %d mutants\n", len(c.results))
-	p, err := newSimulators(c.overlay, *seeds)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	h := newHunter(p, *budget)
-	return inParallel("mutants in the simulators", len(c.results), func(i int) error {
-		r := c.results[i]
-		if err := h.hunt(r.mutant, c.last[r.ID].Simulator, &r.Simulator); err != nil {
-			return err
-		}
-		fmt.Printf("%v\n\t%s\n", r.mutant, r.Simulator.describe())
-		return nil
-	})
+	return c, o.write(sample)
 }
 
-// test gives each survivor to the tests of its own package, and then to the tests of the packages that drive the others.
-func (c *campaign) test() error {
-	for i, pkg := range engine {
-		survivors := filter(c.results, func(r *result) bool {
-			return !r.killed() && (r.pkg() == pkg || slices.Contains(drivers, pkg) && slices.Index(engine, r.pkg()) < i)
-		})
-		if err := c.testWith(pkg, survivors); err != nil {
+// testOwn gives each mutant to the tests of its own package.
+func (c *campaign) testOwn() error {
+	for _, pkg := range engine {
+		mutants := filter(c.results, func(r *result) bool { return r.pkg() == pkg })
+		if err := c.test(pkg, mutants, func(r *result) *verdict { return &r.Own }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *campaign) testWith(pkg string, survivors []*result) error {
-	if len(survivors) == 0 {
+// simulate gives the survivors to the simulators. The simulators also get every dropped sync, which they must notice
+// themselves, and every mutant of an estimate, which reports their own score.
+func (c *campaign) simulate() error {
+	mutants := filter(c.results, func(r *result) bool { return !r.killed() || r.kind == droppedSync || r.forEstimate() })
+	if len(mutants) == 0 {
 		return nil
 	}
-	fmt.Fprintf(os.Stderr, "compiling the tests of %s for %d survivors\n", pkg, len(survivors))
-	p, err := newTests(c.overlay, pkg)
+	fmt.Fprintf(os.Stderr, "compiling the simulators for %d mutants\n", len(mutants))
+	p, err := newSimulators(c.overlay, *seeds)
 	if err != nil {
 		return err
 	}
-	h := newHunter(p, *budget)
-	return inParallel("mutants in the tests of "+pkg, len(survivors), func(i int) error {
-		r := survivors[i]
-		err := h.hunt(r.mutant, c.last[r.ID].Tests, &r.Tests)
-		if r.Tests.killed() {
-			fmt.Printf("%v\n\t%s\n", r.mutant, r.Tests.describe())
+	for _, r := range mutants {
+		r.simulated = true
+	}
+	return c.hunt(p, mutants, func(r *result) *verdict { return &r.Simulator })
+}
+
+// testDrivers gives each survivor to the tests of the packages that use its package.
+func (c *campaign) testDrivers() error {
+	for _, pkg := range drivers {
+		mutants := filter(c.results, func(r *result) bool {
+			return !r.killed() && slices.Index(engine, r.pkg()) < slices.Index(engine, pkg)
+		})
+		if err := c.test(pkg, mutants, func(r *result) *verdict { return &r.Drivers }); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+func (c *campaign) test(pkg string, mutants []*result, verdictOf func(*result) *verdict) error {
+	if len(mutants) == 0 {
+		return nil
+	}
+	fmt.Fprintf(os.Stderr, "compiling the tests of %s for %d mutants\n", pkg, len(mutants))
+	p, err := newTests(c.overlay, pkg, cmp.Or(*tests, "."))
+	if err != nil {
 		return err
+	}
+	return c.hunt(p, mutants, verdictOf)
+}
+
+// hunt runs a program on some mutants, and fills in the verdict of that program.
+func (c *campaign) hunt(p *program, mutants []*result, verdictOf func(*result) *verdict) error {
+	h := newHunter(p, *budget)
+	return inParallel("mutants in "+p.subject(), len(mutants), func(i int) error {
+		r := mutants[i]
+		last := c.last[r.ID]
+		if err := h.hunt(r.mutant, *verdictOf(&last), verdictOf(r)); err != nil {
+			return err
+		}
+		fmt.Printf("%v\n\t%s\n", r.mutant, verdictOf(r).describe())
+		return nil
 	})
 }
 
-func (c *campaign) checkExplained() error {
+// checkGaps lists the mutants that need a check, a test or another label.
+func (c *campaign) checkGaps() error {
 	var errs []error
-	for _, r := range filter(c.results, (*result).unexplained) {
-		errs = append(errs, fmt.Errorf("%v\n\tsimulators: %s; tests: %s", r.mutant, r.Simulator.describe(), r.Tests.describe()))
+	for _, r := range c.results {
+		if gap := r.gap(); gap != "" {
+			errs = append(errs, fmt.Errorf("%v\n\t%s", r.mutant, gap))
+		}
 	}
 	if len(errs) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d survivors have no label; add a check or test that kills each survivor, or a line to %s:\n%w", len(errs), labelsFile, errors.Join(errs...))
+	return fmt.Errorf("%d mutants need a test, or a change in %s:\n%w", len(errs), labelsDir, errors.Join(errs...))
 }

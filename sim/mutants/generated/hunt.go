@@ -42,7 +42,7 @@ func newHunter(p *program, budget time.Duration) *hunter {
 // passingControls executes every run without a mutant. A run that fails there can kill no mutant.
 func (p *program) passingControls() ([]execution, error) {
 	controls := make([]execution, len(p.runs))
-	err := inParallel("runs of "+cmp.Or(p.pkg, "the simulators")+" without a mutant", len(p.runs), func(i int) (err error) {
+	err := inParallel("runs of "+p.subject()+" without a mutant", len(p.runs), func(i int) (err error) {
 		controls[i], err = p.control(p.runs[i])
 		if failure := controls[i].Failure; failure != "" {
 			fmt.Fprintf(os.Stderr, "%s is omitted, because it fails without a mutant: %s\n", p.runs[i], failure)
@@ -81,7 +81,7 @@ func (h *hunter) hunt(m *mutant, last verdict, v *verdict) error {
 }
 
 func (h *hunter) repeatKill(m *mutant, last verdict, v *verdict) error {
-	if !last.killed() || last.Package != h.pkg {
+	if !last.killed() || last.Package != h.pkg || !slices.Contains(h.runs, last.Run) {
 		return nil
 	}
 	control, err := h.control(last.Run)

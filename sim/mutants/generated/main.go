@@ -1,20 +1,19 @@
-// Command generated measures how many mechanical bugs the simulators and the unit tests detect. README.md has the
+// Command generated measures how many mechanical bugs the unit tests and the simulators detect. README.md has the
 // method and the usage.
 //
-// rewrite.go finds the mutants in the source, and mutant.go names and samples them. build.go compiles all mutants into
-// one overlay, in which package active switches one mutant on. program.go executes a run within limits, journal.go
-// remembers the outcome, and hunt.go chooses a mutant's runs. results.go and report.go add the labels and the scores.
+// rewrite.go finds the mutants in the source, by the rules in kinds_main.go and kinds_estimate.go, and mutant.go names
+// and samples them. build.go compiles a sample into one overlay, in which package active switches one mutant on.
+// program.go executes a run within limits, journal.go remembers the outcome, hunt.go chooses a mutant's runs, and
+// campaign.go orders the programs. labels.go, results.go and report.go add the labels and the scores.
 package main
 
 import (
-	"bytes"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
@@ -26,13 +25,12 @@ const (
 )
 
 var (
-	seed     = flag.Uint64("seed", mainSeed, "the seed of the sample; any other seed draws only new guards")
-	guards   = flag.Int("guards", 100, "the number of guards in the sample")
-	seeds    = flag.Int("seeds", 400, "the number of seeds of each mode that are simulated besides the corpus")
-	budget   = flag.Duration("budget", 2*time.Second, "the CPU time for one mutant in the simulators, and in each package's tests")
-	only     = flag.String("only", "", "judge only the mutants whose line in -list contains one of these comma-separated texts, and write no report")
+	estimate = flag.Uint64("estimate", 0, "judge the estimate's sample with this seed, instead of the main sample")
+	seeds    = flag.Int("seeds", 100, "the number of seeds of each mode that are simulated besides the corpus")
+	budget   = flag.Duration("budget", 2*time.Second, "the CPU time for one mutant in each package's tests, and in the simulators")
+	only     = flag.String("only", "", "judge only the mutants with these comma-separated IDs, or whose line in -list contains one of the texts; publish nothing")
 	list     = flag.Bool("list", false, "only list the sample")
-	simulate = flag.Bool("simulate", false, "omit the unit tests, and write no report")
+	tests    = flag.String("run", "", "run only the tests of each mutant's own package that match this regular expression; publish nothing")
 )
 
 func main() {
@@ -44,16 +42,18 @@ func main() {
 }
 
 func run() error {
-	if flag.NArg() > 0 || *guards < 0 || *seeds < 0 || *budget <= 0 {
+	if flag.NArg() > 0 || *seeds < 0 || *budget <= 0 {
 		return errors.New("the command takes no arguments, negative counts or empty budget; see -help")
 	}
 	o, err := prepare()
 	if err != nil {
 		return err
 	}
-	sample := slices.DeleteFunc(draw(o.mutants, *seed, *guards), func(m *mutant) bool {
-		return !slices.ContainsFunc(strings.Split(*only, ","), func(text string) bool { return strings.Contains(m.String(), text) })
-	})
+	sample := mainSample(o.mutants)
+	if *estimate != 0 {
+		sample = estimateSample(o.mutants, *estimate)
+	}
+	sample = selection(o.mutants, sample, *only)
 	if len(sample) == 0 {
 		return errors.New("no mutant is selected; see -list for the sample")
 	}
@@ -66,7 +66,7 @@ func run() error {
 	return measure(o, sample)
 }
 
-// prepare changes to the module's root, and rewrites the engine.
+// prepare changes to the module's root, and finds the engine's mutants.
 func prepare() (*overlay, error) {
 	root, err := checkout.Root()
 	if err != nil {
@@ -80,46 +80,68 @@ func prepare() (*overlay, error) {
 }
 
 func measure(o *overlay, sample []*mutant) error {
-	name := fmt.Sprintf("%s/seed-%d", home, *seed)
-	c, err := newCampaign(o, sample, name+".ndjson")
+	c, err := newCampaign(o, sample)
 	if err != nil {
 		return err
 	}
-	method := describeMethod(o.mutants)
-	if err := c.simulate(); err != nil {
-		return err
+	method := describeMethod()
+	stages := []func() error{c.testOwn, c.simulate, c.testDrivers}
+	if *tests != "" {
+		stages = stages[:1]
 	}
-	if *simulate {
-		writeScores(os.Stdout, c.results)
+	for _, stage := range stages {
+		if err := stage(); err != nil {
+			return err
+		}
+	}
+	if *estimate != 0 {
+		return finishEstimate(c, method)
+	}
+	return finishMain(c, method)
+}
+
+// partial reports whether the flags omit some mutants or tests.
+func partial() bool { return *only != "" || *tests != "" }
+
+func finishMain(c *campaign, method string) error {
+	table := scores(mainColumns, mainKinds, c.results)
+	fmt.Print("\n", table)
+	if partial() {
+		return c.checkGaps()
+	}
+	return errors.Join(
+		writeResults(resultsFile, c.results),
+		publish("main", table+"\n"+method),
+		checkLabels(labelsDir, c.overlay.mutants),
+		c.checkGaps())
+}
+
+// finishEstimate accepts survivors, because an estimate measures and doesn't judge.
+func finishEstimate(c *campaign, method string) error {
+	table := scores(estimateColumns, estimateKinds, c.results)
+	fmt.Print("\n", table)
+	if partial() {
 		return nil
 	}
-	if err := c.test(); err != nil {
-		return err
-	}
-	writeScores(os.Stdout, c.results)
-	if *only != "" {
-		return c.checkExplained()
-	}
-	var page bytes.Buffer
-	writeReport(&page, *seed, method, c.results)
-	return errors.Join(writeResults(name+".ndjson", c.results), os.WriteFile(name+".md", page.Bytes(), 0o644), c.checkExplained())
+	return errors.Join(
+		os.WriteFile(estimateFile, []byte(listEstimate(method, c.results)), 0o644),
+		publish("estimate", table+"\n"+method))
 }
 
 // describeMethod names the commit and the settings.
-func describeMethod(all []*mutant) string {
+func describeMethod() string {
 	commit, err := output("git", "log", "-1", "--format=commit %h")
 	if err != nil {
 		commit = "an unknown commit"
 	}
 	// The other results of make test-long don't count either. Without git, the commit is unknown.
-	changes, _ := output("git", slices.Concat([]string{"status", "--porcelain"}, checkout.WithoutResults(), []string{":!" + labelsFile})...)
+	changes, _ := output("git", slices.Concat([]string{"status", "--porcelain"}, checkout.WithoutResults(), []string{":!" + labelsDir})...)
 	if changes != "" {
 		commit += " with uncommitted changes"
 	}
-	candidates := 0
-	for _, m := range all {
-		candidates += count(m.guard())
+	settings := fmt.Sprintf("-seeds %d -budget %v", *seeds, *budget)
+	if *estimate != 0 {
+		settings = fmt.Sprintf("-estimate %d %s", *estimate, settings)
 	}
-	return fmt.Sprintf("Measured at %s, with `-seed %d -guards %d -seeds %d -budget %v`. The source has %d mutants of guards.",
-		commit, *seed, *guards, *seeds, *budget, candidates)
+	return fmt.Sprintf("Measured at %s, with `%s`.", commit, settings)
 }

@@ -26,7 +26,7 @@ const (
 	cpuMargin     = 3 * time.Second
 )
 
-// program is the simulators or a package's tests, compiled with all mutants. Each of its runs is a process of its own,
+// program is the simulators or a package's tests, compiled with the sample's mutants. Each of its runs is a process of its own,
 // so that a run that panics, loops or corrupts memory affects no other run.
 type program struct {
 	binary  string
@@ -54,13 +54,13 @@ func newSimulators(o *overlay, seeds int) (*program, error) {
 	return newProgram(binary, "", "-list", fmt.Sprint(seeds))
 }
 
-// newTests compiles a package's tests. Each test, example and fuzz target is a run.
-func newTests(o *overlay, pkg string) (*program, error) {
+// newTests compiles a package's tests. Each test, example and fuzz target that matches the pattern is a run.
+func newTests(o *overlay, pkg, pattern string) (*program, error) {
 	binary, err := o.compile(pkg, "test", "-c", "-vet=off")
 	if err != nil {
 		return nil, err
 	}
-	return newProgram(binary, pkg, "-test.list", "^(Test|Example|Fuzz)")
+	return newProgram(binary, pkg, "-test.list", pattern)
 }
 
 func newProgram(binary, pkg string, listArgs ...string) (*program, error) {
@@ -73,7 +73,15 @@ func newProgram(binary, pkg string, listArgs ...string) (*program, error) {
 		return nil, err
 	}
 	j, err := openJournal(binary+".ndjson", fmt.Sprintf("%x", sha256.Sum256(code)))
-	return &program{binary: binary, pkg: pkg, runs: strings.Split(list, "\n"), journal: j}, err
+	runs := filter(strings.Split(list, "\n"), func(run string) bool { return run != "" && !strings.HasPrefix(run, "Benchmark") })
+	return &program{binary: binary, pkg: pkg, runs: runs, journal: j}, err
+}
+
+func (p *program) subject() string {
+	if p.pkg == "" {
+		return "the simulators"
+	}
+	return "the tests of " + p.pkg
 }
 
 // control executes a run without a mutant, and records the mutants that the run reaches.

@@ -7,57 +7,36 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 )
 
-const labelsFile = home + "/labels.txt"
+// resultsFile remembers the run that killed each mutant of the main sample.
+const resultsFile = home + "/results.ndjson"
 
-// result holds a mutant's verdicts and its label. The tests run only if the mutant survives the simulators.
+// result holds a mutant's label, and its verdicts in the order in which they are reached.
 type result struct {
 	*mutant   `json:"-"`
 	label     `json:"-"`
 	ID        string  `json:"id"`
-	Simulator verdict `json:"simulator"`
-	Tests     verdict `json:"tests,omitzero"`
+	Own       verdict `json:"own"` // the tests of the mutant's package
+	Simulator verdict `json:"simulator,omitzero"`
+	Drivers   verdict `json:"drivers,omitzero"`
+
+	simulated bool // the simulators have judged the mutant
 }
 
-// label is the judgment of a survivor, from reading the code.
-type label struct {
-	harmless bool
-	reason   string // "" if the mutant has no label
-}
+func (r *result) killed() bool { return r.Own.killed() || r.Simulator.killed() || r.Drivers.killed() }
 
-func (r *result) killed() bool { return r.Simulator.killed() || r.Tests.killed() }
-
-// harmful reports whether the mutant counts toward the scores. A label can't excuse a mutant that a simulator kills.
-func (r *result) harmful() bool { return r.Simulator.killed() || !r.harmless }
-
-// unexplained reports whether the mutant needs a check, a test or a label.
-func (r *result) unexplained() bool {
-	return r.reason == "" && !r.Simulator.killed() && (r.kind == droppedSync || !r.Tests.killed())
-}
-
-func parseLabels(text string) (map[string]label, error) {
-	labels := map[string]label{}
-	for i, line := range strings.Split(text, "\n") {
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		words := strings.SplitN(line, " ", 3)
-		if len(words) != 3 || words[1] != "harmless" && words[1] != "harmful" || labels[words[0]].reason != "" {
-			return nil, fmt.Errorf("%s:%d: the line is malformed or repeats an ID; write ID harmless REASON or ID harmful REASON", labelsFile, i+1)
-		}
-		labels[words[0]] = label{harmless: words[1] == "harmless", reason: words[2]}
+// gap returns the reason why a mutant of the main sample fails the command, or "".
+func (r *result) gap() string {
+	switch {
+	case r.inLibrary() && !r.Own.killed() && !r.harmless:
+		return "the library's tests miss the mutant (" + r.Own.describe() + "), and no label says that it is harmless"
+	case !r.killed() && r.reason == "":
+		return "the mutant survives (" + r.Own.describe() + "), and has no label"
+	case r.kind == droppedSync && r.simulated && !r.Simulator.killed() && r.reason == "":
+		return "the simulators miss the dropped sync (" + r.Simulator.describe() + "), which has no label"
 	}
-	return labels, nil
-}
-
-func readLabels() (map[string]label, error) {
-	text, err := os.ReadFile(labelsFile)
-	if err != nil {
-		return nil, err
-	}
-	return parseLabels(string(text))
+	return ""
 }
 
 // readResults reads a file that need not exist.

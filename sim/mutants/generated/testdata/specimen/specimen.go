@@ -26,3 +26,22 @@ func count(limit int) (n int) {
 		}
 	}
 }
+
+type color uint8
+
+const (
+	red color = iota
+	green
+)
+
+func price(c color, large bool) int {
+	var extras [2]int
+	switch c {
+	case red, green:
+		extras[1] += 2 * 3
+	}
+	if large && c == green {
+		return extras[1]
+	}
+	return -1
+}

@@ -40,6 +40,12 @@ func TestCount(t *testing.T) {
 	}
 }
 
+func TestPrice(t *testing.T) {
+	if price(green, true) != 6 || price(red, true) >= 0 {
+		t.Fatal("a price is wrong")
+	}
+}
+
 // A test that fails without a mutant must kill no mutant.
 func TestBroken(t *testing.T) {
 	t.Fatal(save(&fakeFS{}, "a"))
