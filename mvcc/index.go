@@ -154,6 +154,18 @@ func (t *tree) leafOf(key []byte) *node {
 	return n
 }
 
+// mutableLeaf is like leafOf, but first copies the shared nodes on the path, so that the leaf may be modified in place.
+func (t *tree) mutableLeaf(key []byte) *node {
+	t.root = t.root.mutable(t.own)
+	n := t.root
+	for !n.leaf() {
+		i := n.child(key)
+		n.children[i] = n.children[i].mutable(t.own)
+		n = n.children[i]
+	}
+	return n
+}
+
 // get returns the item for key, or nil. The result points into the tree, so it is valid only until the
 // tree is next modified.
 func (t *tree) get(key []byte) *item {

@@ -98,11 +98,22 @@ func touchNewest(items []item) (sum int) {
 	return sum + touchKeys(items)
 }
 
-// touchOldest reads the header of each item's oldest record, and returns a meaningless sum.
-func touchOldest(items []item) (sum int) {
+// touchPasts reads the fields that locate each item's older versions, and returns a meaningless sum.
+func touchPasts(items []item) (sum int) {
 	for i := range items {
+		if older := items[i].older; older != nil {
+			sum += int(older.meta)
+		}
+	}
+	return sum
+}
+
+// touchTrimmed reads the header of the oldest record of the items at the given positions, and returns a meaningless sum.
+func touchTrimmed(items []item, positions []int) (sum int) {
+	for _, i := range positions {
 		switch older := items[i].older; {
 		case older == nil:
+			sum += items[i].touch()
 		case older.list == nil:
 			only := version{at: older.at, keyAt: older.keyAt, meta: older.meta}
 			sum += only.touch()

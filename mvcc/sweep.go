@@ -62,51 +62,68 @@ func (s *Store) sweepStep(rev int64, left int) int {
 	return 0
 }
 
-// sweepLeaf trims the leaf's keys until the budget is used, and returns the cost. A trim may copy the leaf or join it
+// sweepLeaf trims the leaf's keys until the budget is used, and returns the cost. The removal of a key may join the leaf
 // with a neighbor, so only a later call, which finds nothing to trim, raises the leaf's bound.
 func (s *Store) sweepLeaf(leaf *node, rev int64, budget int) (cost int) {
-	items, next := make([]item, 0, nodeMax), int64(neverDue)
-	for _, it := range leaf.items {
-		due := it.due()
-		next = min(next, due)
-		if due <= rev {
-			items = append(items, it)
+	s.fetched += touchPasts(leaf.items)
+	due, next := make([]int, 0, nodeMax), int64(neverDue)
+	for i := range leaf.items {
+		at := leaf.items[i].due()
+		next = min(next, at)
+		if at <= rev {
+			due = append(due, i)
 		}
 	}
-	s.fetched += touchNewest(items) + touchOldest(items)
-	for i := 0; i < len(items) && cost < budget; i++ {
-		cost += s.trim(&items[i], rev)
+	if len(due) == 0 {
+		leaf.due = next
+		return 0
 	}
-	if cost == 0 {
-		leaf.due = max(next, rev+1)
+	return s.trim(s.tree.mutableLeaf(leaf.items[0].key()), due, rev, budget)
+}
+
+// trim removes the versions that a compaction at rev discards from the items of a mutable leaf that are at the given
+// positions. It stops when the budget is used, and returns the cost in units of CompactStep's budget.
+//
+// A key that keeps its newest version changes no count or bound of a node, so its item is replaced without a descent
+// from the root. The other keys are removed last, because a removal moves the leaf's items.
+func (s *Store) trim(leaf *node, positions []int, rev int64, budget int) (cost int) {
+	s.fetched += touchTrimmed(leaf.items, positions)
+	removed := make([][]byte, 0, nodeMax)
+	for i := 0; i < len(positions) && cost < budget; i++ {
+		it := &leaf.items[positions[i]]
+		n := it.kept(rev)
+		cost += s.dropRecords(it, n)
+		if n == it.count() {
+			removed = append(removed, it.key())
+		} else {
+			*it = it.from(n)
+		}
+	}
+	for _, key := range removed {
+		s.tree.delete(key)
 	}
 	return cost
 }
 
-// trim removes from the index the versions of a key that a compaction at rev discards. It returns the cost of that
-// work in units of CompactStep's budget.
-func (s *Store) trim(it *item, rev int64) int {
-	n := it.kept(rev)
-	if n == 0 {
-		return 0
+// dropOldest removes the oldest version of a key from the index.
+func (s *Store) dropOldest(it *item) {
+	s.dropRecords(it, 1)
+	if it.count() == 1 {
+		s.tree.delete(it.key())
+		return
 	}
-	return s.dropOldest(it, n)
+	rest := it.from(1)
+	s.tree.set(&rest)
 }
 
-// dropOldest removes the n oldest versions of a key from the index. It returns the cost of that work in units of
-// CompactStep's budget.
-func (s *Store) dropOldest(it *item, n int) int {
+// dropRecords marks the records of a key's n oldest versions as no longer indexed. The caller must then remove those
+// versions from the index. It returns the cost of both tasks in units of CompactStep's budget.
+func (s *Store) dropRecords(it *item, n int) int {
 	for i := range n {
 		v := it.nth(i)
 		v.at.drop(&v)
 	}
 	count := it.count()
-	if n == count {
-		s.tree.delete(it.key())
-	} else {
-		rest := it.from(n)
-		s.tree.set(&rest)
-	}
 	s.view = nil
 	s.work += int64((count - n) / versionsPerKey)
 	return keysPerChange + n + count/versionsPerKey

@@ -76,7 +76,7 @@ func (s *Store) unindexStep(left int) int {
 			return left
 		}
 		if it := s.tree.get(r.key); it != nil && it.find(r.rev) == 0 {
-			s.dropOldest(it, 1)
+			s.dropOldest(it)
 		}
 	}
 	return 0

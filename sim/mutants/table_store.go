@@ -12,7 +12,7 @@ var storeMutants = []mutant{
 		{"mvcc/store.go", "		if !it.tombstone() {\n			victims = append(victims, *it)\n		}\n", "		victims = append(victims, *it)\n"},
 	}},
 	{id: "56", name: "compaction drops the newest version at its revision", edits: []edit{
-		{"mvcc/sweep.go", "	n := it.kept(rev)\n", "	n := it.kept(rev)\n	if n < it.count() && it.nth(n).main <= rev {\n		n++\n	}\n"},
+		{"mvcc/sweep.go", "		n := it.kept(rev)\n", "		n := it.kept(rev)\n		if n < it.count() && it.nth(n).main <= rev {\n			n++\n		}\n"},
 	}},
 	{id: "57", name: "compaction drops a tombstone at its own revision", edits: []edit{
 		{"mvcc/item.go", "v.tombstone() && v.main < rev {", "v.tombstone() && v.main <= rev {"},
