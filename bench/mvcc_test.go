@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
-// TestMain lets the test binary stand in for the worker that `bench mvcc` starts.
+// TestMain lets the test binary act as the worker that `bench mvcc` starts.
 func TestMain(m *testing.M) {
 	if !slices.Equal(os.Args, mvccWorker(os.Args[0])) {
 		os.Exit(m.Run())

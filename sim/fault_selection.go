@@ -93,7 +93,10 @@ func (p *Plan) enable(kind faultKind) {
 
 func (p *Plan) restrictRates(s faultSelection) {
 	if !s.keepsRates("network") {
-		p.Net.DropPPM, p.Net.DupPPM, p.Net.SlowPPM, p.Net.CorruptPPM = 0, 0, 0, 0
+		p.Net.DropPPM = 0
+		p.Net.DupPPM = 0
+		p.Net.SlowPPM = 0
+		p.Net.CorruptPPM = 0
 	}
 	if !s.keepsRates("disk") {
 		p.Disk.StallPPM = 0

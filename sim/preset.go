@@ -71,7 +71,9 @@ const (
 // useTextbook changes the server's settings to those of presetTextbook.
 func (p *Plan) useTextbook() {
 	r, k := &p.Raft, &p.Replica
-	r.ElectionTicks, r.HeartbeatTicks, r.SuspectTicks = 20, 2, 0
+	r.ElectionTicks = 20
+	r.HeartbeatTicks = 2
+	r.SuspectTicks = 0
 	k.RequestTimeoutTicks, k.WatchProgressTicks = 100, 100
 	k.SegmentBytes, k.SnapshotLogBytesMin = 64<<10, 4<<20
 	k.QuotaBytes, k.DiskBudgetBytes = 0, 0

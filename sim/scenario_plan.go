@@ -126,7 +126,10 @@ func (p *Plan) excess() string {
 // quietPlan returns a scenario's defaults: the settings of its preset, a LAN and reliable disks.
 func quietPlan(s *Scenario) Plan {
 	p := serverPlan()
-	p.Seed, p.Nodes, p.Converge, p.OutageMean = s.Seed, s.Nodes, 60*second, second
+	p.Seed = s.Seed
+	p.Nodes = s.Nodes
+	p.Converge = 60*second
+	p.OutageMean = second
 	p.Net = NetKnobs{DelayMin: 100, DelayMean: 100, ChunkBytes: 64 << 10, ChunkMicros: 100}
 	p.Disk, p.Load = DiskKnobs{SyncMean: 200}, quietLoad()
 	if s.experiment.stated.preset == presetTextbook {

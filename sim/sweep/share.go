@@ -167,7 +167,9 @@ func (s *Summary) shareRecords() (list []shareRecord) {
 				Runs: s.points[i].runs, Failed: s.points[i].failed, Measured: h.measured, Met: h.met,
 			}
 			if h.interval.known {
-				r.Share, r.Low, r.High = &h.value, &h.interval.low, &h.interval.high
+				r.Share = &h.value
+				r.Low = &h.interval.low
+				r.High = &h.interval.high
 			}
 			list = append(list, r)
 		}

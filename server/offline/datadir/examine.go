@@ -31,7 +31,7 @@ const (
 	EtcdBeside
 	// TwoLayouts: each layout has data.
 	TwoLayouts
-	// Nested: a copy, or a restore with the settings of a rollback, has put another folder into the folder.
+	// Nested: a copy, or a restore whose data directory was the folder itself, has put another folder into the folder.
 	Nested
 	// FolderOnly: a folder of the older layout was copied without the data.
 	FolderOnly

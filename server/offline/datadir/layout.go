@@ -45,7 +45,7 @@ type Dirs struct {
 }
 
 // At returns the directories for --data-dir and --wal-dir. A walDir that is "" or the data directory means no flag.
-// The data directory may also be the folder itself, as in the settings of a rollback to 0.10, or set-aside data.
+// The data directory may also be the folder itself, or set-aside data.
 func At(fs disk.FS, dataDir, walDir string) Dirs {
 	data := filepath.Clean(dataDir)
 	d := Dirs{FS: fs, Data: data, Older: Place{data, data}}
