@@ -157,6 +157,8 @@ func TestDecodeRefusesMalformedBytes(t *testing.T) {
 		"long varint":       "01 80 00 00",
 		"address length":    "01 01 01 0000000000000000 01 ffffff7f 00",
 		"context length":    "01 00 ffffff7f",
+		"length overflows":  "01 00 ffffffffffffffffff01",
+		"unknown origin":    "02 00 00 0700000000000000 01 03 00",
 		"left over":         "01 00 00 00",
 	} {
 		b, err := hex.DecodeString(strings.ReplaceAll(text, " ", ""))
@@ -173,10 +175,34 @@ func TestDecodeRefusesMalformedBytes(t *testing.T) {
 		"term without index":  {Last: EntryID{1, 0}},
 		"index without term":  {Last: EntryID{0, 1}},
 		"index out of range":  {Last: EntryID{1, indexMax + 1}},
+		"stamp at index 0":    {Last: EntryID{1, 5}, Stamps: Stamps{{0, 7}}},
+		"stamps at one index": {Last: EntryID{1, 5}, Stamps: Stamps{{2, 7}, {2, 8}}},
+		"stamps out of order": {Last: EntryID{1, 5}, Stamps: Stamps{{3, 7}, {2, 8}}},
+		"later stamp unknown": {Last: EntryID{1, 5}, Stamps: Stamps{{2, 7}, {3, 0}}},
+		"stamp after the end": {Last: EntryID{1, 5}, Stamps: Stamps{{6, 7}}},
 	} {
 		if _, err := DecodeSnapshotMeta(AppendSnapshotMeta(nil, m)); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+	// The encoding is canonical, so metadata without stamps has only version 1.
+	noStamps := append(AppendSnapshotMeta(nil, exampleSnapshotMeta()), 0)
+	noStamps[0] = versionExtended
+	if _, err := DecodeSnapshotMeta(noStamps); !errors.Is(err, ErrMalformed) {
+		t.Errorf("version 2 without stamps: %v", err)
+	}
+}
+
+// Every limit includes its own value, so metadata that reaches all limits at once decodes.
+func TestLargestSnapshotMetaDecodes(t *testing.T) {
+	config := Configuration{Context: make([]byte, ContextBytesMax), Lineage: Lineage{ID: 7, Index: 1, Origin: Forced}}
+	for id := range NodeID(MembersMax) {
+		config.Members = append(config.Members, Member{ID: id + 1, Voter: true})
+	}
+	config.Members[0].Address = strings.Repeat("a", AddressBytesMax)
+	want := SnapshotMeta{Last: EntryID{termMax, indexMax}, Config: ConfigAt{Config: config}}
+	if got, err := DecodeSnapshotMeta(AppendSnapshotMeta(nil, want)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("the decoded metadata differs; the error is %v", err)
 	}
 }
 

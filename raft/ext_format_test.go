@@ -48,6 +48,9 @@ func TestFormatRisesOnlyIfEveryMemberReadsIt(t *testing.T) {
 		persistAll(n)
 		n.Receive(Message{Type: AppendEntriesReply, From: 2, To: 1, Incarnation: 102, Term: 1, Match: at.Index})
 	}
+	if _, err := n.ProposeConfig(ConfigChange{Format: 2, Set: []Member{{ID: 4}}}); err != nil {
+		t.Errorf("a change that repeats the current format needs no report: %v", err)
+	}
 }
 
 func TestFormatIsEncoded(t *testing.T) {

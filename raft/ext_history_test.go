@@ -70,6 +70,20 @@ func TestConflictIsNeverMerged(t *testing.T) {
 	}
 }
 
+// A halted member may have the last copy of committed entries, so it never writes to its disk again.
+func TestHaltedMemberIgnoresTicks(t *testing.T) {
+	n := witness(t, nil)
+	n.Receive(Message{Type: Heartbeat, From: 3, To: 1, Incarnation: 103, Term: 2, Commit: 9})
+	n.Receive(Message{Type: AppendEntries, From: 2, To: 1, Incarnation: 102, Term: 3, Prev: EntryID{3, 8}})
+	n.Output(Credit{Persist: true})
+	for range 3 * n.cfg.ElectionTicks {
+		n.Tick()
+	}
+	if n.HasReady(Credit{Persist: true}) {
+		t.Errorf("the output is %+v", n.Output(Credit{Persist: true}))
+	}
+}
+
 // grants reports whether n would vote for member 2.
 func grants(n *Node, m Message) bool {
 	m.Type, m.From, m.To, m.Term = RequestPreVote, 2, 1, 9
@@ -157,6 +171,19 @@ func TestRejoinedCandidateGetsVote(t *testing.T) {
 	}
 }
 
+// A candidate with a wiped disk gets an explicit refusal, so that it learns the current term.
+func TestWipedCandidateIsRefused(t *testing.T) {
+	for request, response := range map[MessageType]MessageType{RequestPreVote: RequestPreVoteReply, RequestVote: RequestVoteReply} {
+		n := witness(t, nil)
+		for term := Term(1); term <= 20; term++ {
+			n.Receive(Message{Type: request, From: 2, To: 1, Incarnation: 202, Term: term})
+			if sent := sentBy(n, response); len(sent) != 1 || !sent[0].Reject || sent[0].Term != 2 {
+				t.Fatalf("a %s of term %d gets the response %v", request, term, sent)
+			}
+		}
+	}
+}
+
 // A power cut may take entries that a leader has sent, but none that it has reported durable.
 func TestLeaderIsHeldToItsDurableIndex(t *testing.T) {
 	for last, want := range map[Index]bool{8: true, 9: false} {
@@ -201,6 +228,19 @@ func TestSnapshotClearsReportedCommit(t *testing.T) {
 		}
 		if got := grants(n, Message{Incarnation: 102, LogEnd: EntryID{2, 30}}); got != want {
 			t.Errorf("snapshot up to %d: vote %t", last, got)
+		}
+	}
+}
+
+// A peer has committed another entry at this member's commit index. The report stands until a leader commits a further entry.
+func TestReportedCommitOutlastsARepeatedCommitIndex(t *testing.T) {
+	n := witness(t, nil)
+	reported := EntryID{3, 8}
+	n.Report(PeerReport{ID: 3, Commit: reported})
+	for _, commit := range []Index{7, 8, 9} {
+		n.Receive(Message{Type: AppendEntries, From: 2, To: 1, Incarnation: 102, Term: 4, Prev: EntryID{2, 9}, Stamp: 55, Commit: commit})
+		if stands := n.ReportedCommit() == reported; stands != (commit < 9) {
+			t.Errorf("after the commit index %d, the reported commit is %s", commit, n.ReportedCommit())
 		}
 	}
 }

@@ -155,3 +155,15 @@ func TestLeadershipStays(t *testing.T) {
 		}
 	}
 }
+
+// Priorities are known only from reports. If the driver passes on no report, a leader with a low priority stays.
+func TestLeadershipStaysWithoutReports(t *testing.T) {
+	cfg := singleNodeConfig(1)
+	cfg.Priority = -1
+	s := newSingleNodeWith(t, cfg, diskWith(3, 1, 1))
+	s.lead(3)
+	s.leadFor(70*cfg.ElectionTicks, 0)
+	if s.node.Transferee() != 0 || s.node.Role() != raft.Leader {
+		t.Error("the leader hands over")
+	}
+}

@@ -191,3 +191,26 @@ func TestLeaderForgetsAcknowledgements(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The driver may store a mark for the member itself. That mark describes no peer.
+func TestOwnMarkIsNotLoaded(t *testing.T) {
+	n := remembering(t, HighWaterMark{ID: 1, Incarnation: 101, Boot: 1}, mark2)
+	if list, _, _ := n.HighWaterMarks(); !slices.Equal(list, []HighWaterMark{mark2}) {
+		t.Errorf("the marks are %v, want only the mark of member 2", list)
+	}
+}
+
+// A member remembers nothing about a sender that its configuration doesn't list. Such senders cost no memory, and their IDs
+// can be used with any disk.
+func TestStrangerLeavesNoRecord(t *testing.T) {
+	n := remembering(t)
+	for disk := range Incarnation(50) {
+		n.Receive(Message{Type: RequestPreVote, From: 4, To: 1, Incarnation: 1 + disk, Term: 8, Epoch: Epoch{Boot: 1, Nonce: 1}})
+		if sent := sentBy(n, RequestPreVoteReply); len(sent) != 1 || sent[0].Reject {
+			t.Fatalf("disk %d gets the response %v", 1+disk, sent)
+		}
+	}
+	if list, _, _ := n.HighWaterMarks(); len(list) > 0 {
+		t.Errorf("the marks are %v, want none", list)
+	}
+}

@@ -151,3 +151,29 @@ func TestSplitSlowVote(t *testing.T) {
 		}
 	}
 }
+
+// A candidate whose vote took at least half an election timeout to become durable gives the voters twice that time. The
+// time includes the wait for an earlier write.
+func TestCandidateWaitsTwiceItsOwnWrite(t *testing.T) {
+	timeout := defaultConfig().ElectionTicks
+	for earlier := range timeout {
+		for own := range timeout {
+			s := newSingleNode(t, diskWith(3, 1))
+			s.hold = true
+			s.receive(3, raft.Message{Type: raft.AppendEntries, Term: 1, Entries: entries(1, 1, 1)})
+			s.receive(3, raft.Message{Type: raft.TimeoutNow, Term: 1})
+			s.tick(earlier)
+			s.complete()
+			s.tick(own)
+			s.complete()
+			want := 2 * (earlier + own)
+			if want < timeout {
+				want = 0
+			}
+			s.tick(want + 1)
+			if elapsed, _ := s.node.ElectionTimer(); elapsed != 1 || s.node.Role() != raft.Candidate {
+				t.Fatalf("writes of %d and %d ticks: %d ticks later, the timer of the %s is at %d, want 1", earlier, own, want+1, s.node.Role(), elapsed)
+			}
+		}
+	}
+}

@@ -58,6 +58,7 @@ func TestCheckStateFindsBrokenInvariants(t *testing.T) {
 		"only a pipeline has messages":       func(n *Node) { n.leaderState.progress[0].inflight = []inflightAppend{{1, 0}} },
 		"bytes in flight":                    func(n *Node) { n.leaderState.progress[0].inflightBytes = 5 },
 		"no response to a future read round": func(n *Node) { n.leaderState.progress[0].ackedRound = 99 },
+		"messages that wait for the disk":    func(n *Node) { n.writer.after = make([]Message, waitingMax+2) },
 		"bad configuration":                  func(n *Node) { n.configs.stack[0].Config = conf("1v", "1v") },
 		"a candidate has no leader":          func(n *Node) { n.role, n.leaderState = Candidate, nil },
 		"a candidate votes for itself":       func(n *Node) { n.role, n.leaderState, n.leader, n.term, n.vote = Candidate, nil, 0, 9, 2 },

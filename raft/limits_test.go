@@ -47,6 +47,7 @@ func TestProposalLimits(t *testing.T) {
 		"no room for a lineage":   {1000, 0, change(raft.ConfigChange{Context: make([]byte, 950)}), raft.ErrTooLarge},
 		"only the joint is large": {1000, 500, change(raft.ConfigChange{Set: long, Remove: []raft.NodeID{2}}), raft.ErrTooLarge},
 		"oversized, and shrinks":  {1000, 2000, change(raft.ConfigChange{Remove: []raft.NodeID{3}, Context: make([]byte, 64)}), nil},
+		"oversized, and stays":    {1000, 2000, change(raft.ConfigChange{Context: make([]byte, 64)}), nil},
 		"oversized, and grows":    {1000, 2000, change(raft.ConfigChange{Set: []raft.Member{{ID: 4}}}), raft.ErrTooLarge},
 	} {
 		node := limitedLeader(t, c.limit, c.addressBytes).node
@@ -54,6 +55,20 @@ func TestProposalLimits(t *testing.T) {
 		_, err := c.propose(node)
 		if unchanged := reflect.DeepEqual(node.Status(), before); !errors.Is(err, c.want) || unchanged != (err != nil) {
 			t.Errorf("%s: %v, node unchanged: %v; want %v", name, err, unchanged, c.want)
+		}
+	}
+}
+
+// A joint configuration lists the old and the new members. Followers would refuse an entry with more than MembersMax.
+func TestJointConfigurationRespectsMembersMax(t *testing.T) {
+	for size, want := range map[int]error{raft.MembersMax - 1: nil, raft.MembersMax: raft.ErrBadConfiguration} {
+		disk := diskWith(1, 1)
+		disk.Snapshot.Config.Config = voters(1, size-1)
+		s := newSingleNode(t, disk)
+		s.lead(1)
+		replacement := raft.ConfigChange{Remove: []raft.NodeID{2}, Set: []raft.Member{{ID: 1000, Voter: true}}}
+		if _, err := s.node.ProposeConfig(replacement); !errors.Is(err, want) {
+			t.Errorf("a replacement among %d members: %v, want %v", size, err, want)
 		}
 	}
 }

@@ -45,7 +45,12 @@ func diskWith(n int, term raft.Term, terms ...raft.Term) raft.DiskState {
 
 func newSingleNode(t *testing.T, boot raft.DiskState) *singleNode {
 	t.Helper()
-	n, err := raft.New(singleNodeConfig(1), boot)
+	return newSingleNodeWith(t, singleNodeConfig(1), boot)
+}
+
+func newSingleNodeWith(t *testing.T, cfg raft.Config, boot raft.DiskState) *singleNode {
+	t.Helper()
+	n, err := raft.New(cfg, boot)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,9 +90,8 @@ func (s *singleNode) run() {
 // receive delivers m as from a member and returns what the node sends.
 func (s *singleNode) receive(from raft.NodeID, m raft.Message) []raft.Message {
 	s.t.Helper()
-	m.From, m.To, m.Incarnation = from, 1, raft.Incarnation(100+from)
 	s.sent = nil
-	s.node.Receive(m)
+	s.input(from, m)
 	s.run()
 	return s.sent
 }
@@ -113,6 +117,33 @@ func (s *singleNode) tick(times int) {
 		s.node.Tick()
 		s.run()
 	}
+}
+
+// input delivers m as from a member, and leaves the output in the node.
+func (s *singleNode) input(from raft.NodeID, m raft.Message) {
+	m.From = from
+	m.To = 1
+	m.Incarnation = raft.Incarnation(100 + from)
+	s.node.Receive(m)
+}
+
+// replicated tells a leader that the members have its log up to the given index.
+func (s *singleNode) replicated(match raft.Index, members ...raft.NodeID) {
+	s.t.Helper()
+	for _, id := range members {
+		s.receive(id, raft.Message{Type: raft.AppendEntriesReply, Term: s.node.Term(), Match: match})
+	}
+}
+
+// propose appends a command on a leader, and returns the command's index.
+func (s *singleNode) propose() raft.Index {
+	s.t.Helper()
+	id, err := s.node.Propose([][]byte{[]byte("x")})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.run()
+	return id.Index
 }
 
 func count(ms []raft.Message, t raft.MessageType) int {

@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -278,5 +279,90 @@ func TestOverloadedFollowerLearnsTheCommitIndex(t *testing.T) {
 	s.receive(2, raft.Message{Type: raft.AppendEntries, Term: 1, Prev: large.ID(), Commit: 1})
 	if st := s.node.Status(); st.Last != 1 || st.Commit != 1 {
 		t.Errorf("last index %d, commit index %d; want 1 and 1", st.Last, st.Commit)
+	}
+}
+
+// An overloaded follower needs no memory for entries that it has committed, so a new leader still learns the follower's position.
+func TestOverloadedFollowerAcknowledgesCommittedEntries(t *testing.T) {
+	cfg := singleNodeConfig(1)
+	cfg.UncommittedBytesMax = 1
+	for last := raft.Index(2); last < 200; last++ {
+		s := newSingleNodeWith(t, cfg, diskWith(3, 1))
+		s.hold = true
+		s.receive(2, raft.Message{Type: raft.AppendEntries, Term: 1, Entries: entries(1, 1, last), Commit: last})
+		s.receive(3, raft.Message{Type: raft.AppendEntries, Term: 2, Entries: entries(1, 1, last), Commit: last})
+		s.hold = false
+		s.run()
+		if !slices.ContainsFunc(s.sent, func(m raft.Message) bool { return m.To == 3 && m.Match == last }) {
+			t.Fatalf("the follower has %d entries, and sends %v", last, s.sent)
+		}
+	}
+}
+
+// Of the responses that wait for one write, each recipient gets one of each type, with the latest value.
+func TestWaitingResponsesAreMerged(t *testing.T) {
+	const last = 300
+	s := newSingleNode(t, diskWith(3, 1))
+	s.hold = true
+	s.receive(3, raft.Message{Type: raft.AppendEntries, Term: 1, Entries: entries(1, 1, 1)}) // occupies the disk
+	prev := raft.EntryID{Term: 1, Index: 1}
+	for i := raft.Index(2); i <= last; i++ {
+		s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 2, Round: uint64(i)})
+		s.receive(3, raft.Message{Type: raft.Heartbeat, Term: 1, Round: uint64(i)}) // the deposed leader
+		s.receive(2, raft.Message{Type: raft.AppendEntries, Term: 2, Prev: prev, Entries: entries(2, i, i)})
+		prev = raft.EntryID{Term: 2, Index: i}
+	}
+	s.complete()
+	s.complete()
+	const want = "[n1@2 → n2 HeartbeatReply round=300 n1@2 → n3 HeartbeatReply round=0 n1@2 → n2 AppendEntriesReply match=300]"
+	if got := fmt.Sprint(s.sent); got != want {
+		t.Errorf("the follower sends %s, want %s", got, want)
+	}
+}
+
+// The driver saves its snapshot in the background, so the leader's snapshot can replace the log first. The late Compact then
+// has no effect, at each stage of the installation.
+func TestCompactAfterLeadersSnapshotIsIgnored(t *testing.T) {
+	s := newSingleNode(t, diskWith(3, 1, 1, 1, 1))
+	s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 1, Commit: 3})
+	own := raft.SnapshotMeta{Last: raft.EntryID{Term: 1, Index: 3}, Config: s.node.ConfigurationAt(3)}
+	leaders := raft.SnapshotMeta{Last: raft.EntryID{Term: 1, Index: 9}, Config: own.Config}
+	s.hold = true
+	for stage, advance := range []func(){
+		func() { s.input(2, raft.Message{Type: raft.InstallSnapshot, Term: 1, Snapshot: &leaders}) },
+		s.run,
+		func() { s.complete() },
+	} {
+		advance()
+		before := s.node.Checkpoint()
+		s.node.Compact(own, 4)
+		if after := s.node.Checkpoint(); after != before || after.Prev != leaders.Last {
+			t.Errorf("stage %d: the state went from %+v to %+v", stage, before, after)
+		}
+	}
+}
+
+// Entries from disk that aren't the requested entries never reach the state machine.
+func TestWrongLoadedEntriesPanic(t *testing.T) {
+	for name, loaded := range map[string][]raft.Entry{
+		"none":          nil,
+		"too many":      entries(1, 1, 4),
+		"a later start": entries(1, 2, 3),
+		"a gap":         append(entries(1, 1, 1), entries(1, 3, 3)...),
+		"another term":  entries(2, 1, 3),
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := diskWith(3, 2, 1, 1, 1, 1)
+			disk.Tail = nil
+			s := newSingleNode(t, disk)
+			s.input(2, raft.Message{Type: raft.AppendEntries, Term: 2, Prev: raft.EntryID{Term: 1, Index: 4}, Commit: 3})
+			request := s.node.Output(raft.Credit{ApplyBytes: 100}).Load[0]
+			defer func() {
+				if recover() == nil {
+					t.Error("no panic")
+				}
+			}()
+			s.node.Loaded(raft.Loaded{Request: request, Entries: loaded})
+		})
 	}
 }

@@ -289,6 +289,12 @@ func TestNewRefusesContradictions(t *testing.T) {
 		"config not in": func(_ *raft.Config, b *raft.DiskState) {
 			b.Configs = []raft.ConfigAt{{At: raft.EntryID{Term: 2, Index: 2}}}
 		},
+		"terms at one index": func(_ *raft.Config, b *raft.DiskState) {
+			b.Terms = []raft.EntryID{{Term: 1, Index: 1}, {Term: 2, Index: 3}, {Term: 3, Index: 3}}
+		},
+		"config without a voter": func(_ *raft.Config, b *raft.DiskState) {
+			b.Configs = []raft.ConfigAt{{At: raft.EntryID{Term: 1, Index: 2}, Config: voters(0, 1)}}
+		},
 		"config malformed": func(_ *raft.Config, b *raft.DiskState) { b.Snapshot.Config.Config.Members[0].ID = 9 },
 	} {
 		c, b := ok()
@@ -305,5 +311,24 @@ func TestNewRefusesContradictions(t *testing.T) {
 	}
 	if _, err := raft.New(singleNodeConfig(1), raft.DiskState{Snapshot: raft.SnapshotMeta{Config: raft.ConfigAt{Config: voters(3, 0)}}}); err != nil {
 		t.Errorf("new member: %v", err)
+	}
+}
+
+// A term has one leader (Raft §5.2). If a second member claims the term, a follower takes nothing from that member.
+func TestSecondLeaderOfATermIsIgnored(t *testing.T) {
+	snapshot := raft.SnapshotMeta{Last: raft.EntryID{Term: 1, Index: 5}, Config: raft.ConfigAt{Config: voters(3, 0)}}
+	for _, m := range []raft.Message{
+		{Type: raft.AppendEntries, Term: 1, Prev: raft.EntryID{Term: 1, Index: 1}, Entries: entries(1, 2, 2), Commit: 2},
+		{Type: raft.Heartbeat, Term: 1, Commit: 1},
+		{Type: raft.InstallSnapshot, Term: 1, Snapshot: &snapshot},
+		{Type: raft.TimeoutNow, Term: 1},
+	} {
+		s := newSingleNode(t, diskWith(3, 1, 1))
+		s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 1})
+		before := s.node.Checkpoint()
+		sent := s.receive(3, m)
+		if after := s.node.Checkpoint(); after != before || len(sent) > 0 {
+			t.Errorf("%s: the state went from %+v to %+v, and the follower sends %v", m.Type, before, after, sent)
+		}
 	}
 }

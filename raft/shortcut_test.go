@@ -76,6 +76,21 @@ func TestSuccessionVotesOnceAndDurably(t *testing.T) {
 	}
 }
 
+// A member that votes when its leader exits gives the candidate a whole election timeout, whatever its own turn is.
+func TestSuccessionLetsTheCandidateFinish(t *testing.T) {
+	for _, priority := range []int32{1, -1} {
+		s := rankedNode(t, 0, priority, raft.PeerReport{}, raft.PeerReport{})
+		s.receive(3, raft.Message{Type: raft.Heartbeat, Term: 1})
+		s.receive(2, raft.Message{Type: raft.RequestVote, Term: 2, LogEnd: raft.EntryID{Term: 1, Index: 1}})
+		if !grantsVote(s.peerClosed(3)) {
+			t.Fatalf("priority %d: no vote in %v", priority, s.sent)
+		}
+		if ticks := s.ticksUntilCampaign(); ticks < 100 {
+			t.Errorf("priority %d: the voter campaigns after %d ticks", priority, ticks)
+		}
+	}
+}
+
 // TestReadShortcut: a leader skips the heartbeat round only if leader and requester are a
 // quorum, and an entry of the leader's term is committed.
 func TestReadShortcut(t *testing.T) {
@@ -123,6 +138,23 @@ func TestPromisedReleasesNoAcknowledgement(t *testing.T) {
 	s.run()
 	if count(s.sent, raft.AppendEntriesReply) != 1 {
 		t.Errorf("after the write: %v", s.sent)
+	}
+}
+
+// A vote that became durable outside the log says nothing about a later vote.
+func TestPromisedReleasesNoLaterVote(t *testing.T) {
+	s := newSingleNode(t, diskWith(3, 1))
+	s.hold = true
+	s.receive(2, raft.Message{Type: raft.RequestVote, Term: 2})
+	first, _ := s.node.PendingVote()
+	s.receive(3, raft.Message{Type: raft.RequestVote, Term: 3})
+	second, _ := s.node.PendingVote()
+	for _, durable := range []raft.HardState{first, second} {
+		s.node.VotePersisted(durable)
+		s.run()
+		if grantsVote(s.sent) != (durable == second) {
+			t.Errorf("%+v is durable, and the member sends %v", durable, s.sent)
+		}
 	}
 }
 
