@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -23,6 +24,9 @@ func TestBadOptionsAreRefused(t *testing.T) {
 		}
 		if _, _, err := Open(o); err == nil || errors.Is(err, ErrNew) {
 			t.Errorf("%s: open: %v", name, err)
+		}
+		if _, err := OpenRepair(o); err == nil {
+			t.Errorf("%s: opened for repair", name)
 		}
 	}
 	if fs.Ops() != 0 {
@@ -272,6 +276,55 @@ func TestSegmentsOutliveSuper(t *testing.T) {
 			if err := f.open(); err != nil {
 				t.Fatalf("%d steps of super, crash %d: %v", steps, seed, err)
 			}
+		}
+	}
+}
+
+func TestClosedLogRefusesWrites(t *testing.T) {
+	fs, _, l := emptyLog(t, 4)
+	appendEntries(t, l, entries(1, 1, 2, 10)) // fills the segment, so that Close would next write the superblock
+	must(t, l.Close())
+	before := fs.Ops()
+	for name, err := range map[string]error{
+		"Append":  l.Append(appendOf(commandAt(2, 2))),
+		"Idle":    l.Idle(),
+		"Compact": l.Compact(testInitial(), 1),
+		"RunJobs": l.RunJobs(),
+		"Close":   l.Close(),
+	} {
+		if !errors.Is(err, ErrClosed) {
+			t.Errorf("%s returned %v", name, err)
+		}
+	}
+	if n := fs.Ops() - before; n != 0 {
+		t.Errorf("%d operations after Close", n)
+	}
+}
+
+// The promise also holds for an Append that starts a preallocated segment.
+func TestAppendIsOneWriteAndOneSync(t *testing.T) {
+	fs, _, l := emptyLog(t, 4)
+	var ops []disk.OpKind
+	fs.OnOp(func(op disk.Op, _ error) { ops = append(ops, op.Kind) })
+	for i := raft.Index(1); l.Stats().Segments < 9; i++ {
+		must(t, l.RunJobs())
+		ops = nil
+		appendEntries(t, l, entries(i, i, 0, 10))
+		if !slices.Equal(ops, []disk.OpKind{disk.OpWrite, disk.OpSync}) {
+			t.Errorf("entry %d takes the operations %v", i, ops)
+		}
+	}
+}
+
+func TestTailHasEveryBatchThatFits(t *testing.T) {
+	used := usedDisk(t)
+	two := 2 * payloadBytes(entries(1, 1, 1, 100))
+	for limit, first := range map[int]raft.Index{1: 12, two - 1: 12, two: 11} {
+		o := testOptions(used.Clone())
+		o.TailBytes = limit
+		_, rec := mustOpen(t, o)
+		if err := sameEntries(rec.Tail, entries(first, 12, 1, 100)); err != nil {
+			t.Errorf("a tail of at most %d bytes: %v", limit, err)
 		}
 	}
 }

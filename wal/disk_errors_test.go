@@ -61,7 +61,6 @@ func TestEveryDiskErrorIsReported(t *testing.T) {
 		start *disk.Mem
 		run   func(disk.FS) (any, error)
 	}{
-		"create":                {disk.NewMem(), func(fs disk.FS) (any, error) { return nil, Create(testOptions(fs), Identity{}, testInitial()) }},
 		"exists":                {used, func(fs disk.FS) (any, error) { return Exists(fs, testDir) }},
 		"identify":              {used, func(fs disk.FS) (any, error) { return Identify(fs, testDir) }},
 		"list":                  {used, listSizes},
@@ -118,4 +117,17 @@ func TestListTakesNoSegmentForUnused(t *testing.T) {
 			t.Errorf("open %d fails: %+v, error %v", n, got, err)
 		}
 	}
+}
+
+// recoveredTail opens and closes a log, and returns its newest entries.
+func recoveredTail(fs disk.FS) (any, error) {
+	l, rec, err := Open(testOptions(fs))
+	if err != nil {
+		return nil, err
+	}
+	return rec.Tail, l.Close()
+}
+
+func TestDiskErrorsInCreateAreReported(t *testing.T) {
+	disktest.FailEach(t, disk.NewMem(), func(fs disk.FS) (any, error) { return nil, Create(testOptions(fs), Identity{}, testInitial()) })
 }

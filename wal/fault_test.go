@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -582,21 +583,49 @@ func TestNewerSegmentFormatIsRefused(t *testing.T) {
 			if which == "last" {
 				at = last
 			}
-			f, err := s.fs.Open(at.name)
-			must(t, err)
-			header := make([]byte, blockBytes)
-			_, err = f.ReadAt(header, 0)
-			must(t, err)
-			header[8] = segmentVersion + 1
-			copyCRC(header)
-			_, err = f.WriteAt(header, 0)
-			must(t, errors.Join(err, f.SyncData(), f.Close()))
-
+			raiseSegmentFormat(t, s.fs, at.seq)
 			before := s.fs.Clone()
 			if _, _, err := Open(s.o); !errors.Is(err, ErrVersion) {
 				t.Fatalf("Open returned %v, want ErrVersion", err)
 			}
 			sameDisk(t, before, s.fs)
 		})
+	}
+}
+
+// Consecutive damaged entries of a batch are one fault, which has their terms and CRCs.
+func TestFaultsAreRunsOfDamagedEntries(t *testing.T) {
+	fs, _, l := emptyLog(t, 8)
+	all := slices.Concat(entries(1, 2, 1, 10), entries(3, 6, 2, 10))
+	first, second := appendAt(t, l, all[:5]), appendAt(t, l, all[5:])
+	must(t, l.Close())
+	for _, i := range []raft.Index{2, 3, 5, 6} {
+		damageEntry(t, fs, i)
+	}
+	file := segmentName(first.Seq)
+	want := []Fault{
+		{File: file, Offset: first.Offset(), First: 2, Last: 3, Terms: []raft.Term{1, 2}, CRCs: []uint32{all[1].CRC, all[2].CRC}},
+		{File: file, Offset: first.Offset(), First: 5, Last: 5, Terms: []raft.Term{2}, CRCs: []uint32{all[4].CRC}},
+		{File: file, Offset: second.Offset(), First: 6, Last: 6, Terms: []raft.Term{2}, CRCs: []uint32{all[5].CRC}},
+	}
+	if got := must2(Verify(fs, testDir))(t).Faults; !reflect.DeepEqual(got, want) {
+		t.Errorf("got the faults %v, want %v", got, want)
+	}
+}
+
+// The snapshot's file has the configuration too, so damage to the log's copy loses nothing. The damaged copy is not returned.
+func TestDamagedConfigurationOfReset(t *testing.T) {
+	fs, o, l := emptyLog(t, 8)
+	at := Pos{l.current().seq, l.block}
+	snapshot := raft.SnapshotMeta{Last: raft.EntryID{Index: 9, Term: 2}, Config: raft.ConfigAt{Config: testConfig(1)}}
+	must(t, l.Append(&raft.Persist{HardState: raft.HardState{Term: 2}, Reset: &snapshot}))
+	fs.Kill()
+	for i := range int64(len(raft.AppendConfiguration(nil, snapshot.Config.Config))) {
+		damaged := fs.Clone()
+		must(t, damaged.FlipBit(segmentPath(at.Seq), 8*(at.Offset()+dataAt+i)))
+		o.FS = damaged
+		if _, rec := mustOpen(t, o); !reflect.DeepEqual(rec.Snapshot, raft.SnapshotMeta{Last: snapshot.Last}) || len(rec.Damage) != 1 {
+			t.Errorf("byte %d is damaged: the snapshot is %+v, with the damage %v", i, rec.Snapshot, rec.Damage)
+		}
 	}
 }

@@ -188,3 +188,13 @@ func TestTornReplacementKeepsChain(t *testing.T) {
 	reopen(200)
 	reopen(300)
 }
+
+// Without the segment's header, the salt comes from a batch. A misdirected batch of another log must not supply it.
+func TestMisdirectedBatchSuppliesNoSalt(t *testing.T) {
+	fs := writeLog(t, testID, 4, 5, 100)
+	other := writeLog(t, testID, 1, 2, 5000) // entry 1 is in blocks 2 and 3
+	must(t, fs.Poke(segmentPath(1), blockBytes, must2(other.Peek(segmentPath(1), 2*blockBytes, blockBytes))(t)))
+	loseBlock(t, fs, Pos{1, 0})
+	l, _ := mustOpen(t, testOptions(fs))
+	wantEntries(t, l, entries(1, 4, 1, 100))
+}

@@ -2,9 +2,11 @@ package wal
 
 import (
 	"encoding/binary"
+	"errors"
 	"path"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -42,5 +44,19 @@ func (d *driver) wantAnnouncedFormat(t *testing.T) {
 	var version [4]byte
 	if _, err := f.ReadAt(version[:], int64(d.log.super.version%2)*blockBytes+8); err != nil || binary.LittleEndian.Uint32(version[:]) != 3 {
 		t.Fatalf("the superblock has format %x: %v", version, err)
+	}
+}
+
+// If the superblock can't announce the format, the entry must not be written.
+func TestFailedAnnouncementWritesNoEntry(t *testing.T) {
+	fs, _, l := emptyLog(t, 4)
+	config := testConfig(3)
+	config.Format = 2
+	fs.SetInjector(disk.FailOn(disk.OpWrite, superName, 1, 1, disk.ErrIO))
+	if err := l.Append(&raft.Persist{Entries: []raft.Entry{configAt(1, 0, config)}}); !errors.Is(err, ErrFailed) {
+		t.Errorf("Append returned %v", err)
+	}
+	if last := must2(Verify(fs, testDir))(t).Last; last.Index != 0 {
+		t.Errorf("the log ends at %v", last)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -179,4 +180,70 @@ func TestBatchTooLargeIsABug(t *testing.T) {
 		}
 	}()
 	b.check()
+}
+
+// emptyLog creates and opens a log whose segments have the given number of blocks.
+func emptyLog(t *testing.T, segmentBlocks int64) (*disk.Mem, Options, *Log) {
+	t.Helper()
+	fs := disk.NewMem()
+	o := testOptions(fs)
+	o.SegmentBytes = segmentBlocks * blockBytes
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	return fs, o, l
+}
+
+// appendAt appends entries as one batch, and returns the batch's position.
+func appendAt(t *testing.T, l *Log, es []raft.Entry) Pos {
+	t.Helper()
+	appendEntries(t, l, es)
+	return l.state.spans[len(l.state.spans)-1].at
+}
+
+func configAt(i raft.Index, term raft.Term, c raft.Configuration) raft.Entry {
+	return seal(raft.Entry{Index: i, Term: term, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, c)})
+}
+
+func malformedConfigAt(i raft.Index, term raft.Term) raft.Entry {
+	return seal(raft.Entry{Index: i, Term: term, Type: raft.EntryConfig, Data: []byte("no configuration")})
+}
+
+func segmentPath(seq uint64) string { return testDir + "/" + segmentName(seq) }
+
+const superPath = testDir + "/" + superName
+
+// loseBlock replaces a block of a segment with zeros.
+func loseBlock(t *testing.T, fs *disk.Mem, at Pos) {
+	t.Helper()
+	must(t, fs.Zero(segmentPath(at.Seq), at.Offset(), blockBytes))
+}
+
+// damageEntry flips a bit in the data of the entry with the given index.
+func damageEntry(t *testing.T, fs *disk.Mem, i raft.Index) {
+	t.Helper()
+	for _, b := range batchRows(t, fs) {
+		for _, e := range b.Entries {
+			if e.ID.Index == i {
+				must(t, fs.FlipBit(segmentPath(b.At.Seq), 8*(b.At.Offset()+e.Offset)))
+				return
+			}
+		}
+	}
+	t.Fatalf("no batch has entry %d", i)
+}
+
+// batchRows returns the rows that Cat reports.
+func batchRows(t *testing.T, fs *disk.Mem) (rows []BatchRow) {
+	t.Helper()
+	must(t, Cat(fs, testDir, func(b BatchRow) error {
+		rows = append(rows, b)
+		return nil
+	}))
+	return rows
+}
+
+// filesWithRole returns the rows of List that have the given role.
+func filesWithRole(t *testing.T, fs *disk.Mem, role string) []FileRow {
+	t.Helper()
+	return slices.DeleteFunc(must2(List(fs, testDir))(t), func(r FileRow) bool { return r.Role != role })
 }

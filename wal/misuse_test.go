@@ -167,3 +167,20 @@ func TestRepairRefusesMalformedSnapshot(t *testing.T) {
 	l, _ = mustOpen(t, o)
 	must(t, l.Close())
 }
+
+// After a compaction the snapshot is the only record of the members, so an empty configuration is refused however new it is.
+func TestCompactRefusesEmptyConfiguration(t *testing.T) {
+	_, _, l := emptyLog(t, 4)
+	e := commandAt(1, 2)
+	must(t, l.Append(appendOf(e)))
+	if err := l.Compact(raft.SnapshotMeta{Last: e.ID(), Config: raft.ConfigAt{At: e.ID()}}, 2); !errors.Is(err, ErrInvalid) {
+		t.Errorf("Compact: %v, want ErrInvalid", err)
+	}
+}
+
+func TestRepairNeedsTheLock(t *testing.T) {
+	_, o, _ := emptyLog(t, 4)
+	if _, err := OpenRepair(o); !errors.Is(err, vfs.ErrLocked) {
+		t.Errorf("OpenRepair of an open log: %v, want ErrLocked", err)
+	}
+}

@@ -17,6 +17,7 @@ func TestParsePolicy(t *testing.T) {
 		"always":       {Mode: SyncAlways},
 		"none":         {Mode: SyncNone},
 		"interval=2ms": {Mode: SyncInterval, Interval: 2 * time.Millisecond},
+		"interval=1s":  {Mode: SyncInterval, Interval: time.Second},
 	}
 	for s, want := range good {
 		got, err := ParsePolicy(s)
@@ -27,7 +28,7 @@ func TestParsePolicy(t *testing.T) {
 			t.Errorf("%q prints as %q, which is read as %v, %v", s, got, again, err)
 		}
 	}
-	for _, s := range []string{"often", "interval", "interval=", "interval=0s", "interval=-1ms", "interval=1h", "group=1", "none=1"} {
+	for _, s := range []string{"often", "interval", "interval=", "interval=0s", "interval=-1ms", "interval=1001ms", "group=1", "none=1"} {
 		if p, err := ParsePolicy(s); err == nil {
 			t.Errorf("%q was read as %v", s, p)
 		}

@@ -199,3 +199,42 @@ func TestCoveredByUnreadableLog(t *testing.T) {
 		t.Error("a snapshot covers a log whose superblock is unreadable")
 	}
 }
+
+// A batch with a damaged header and a large table takes four reads: its start, its trailer, its table and the data.
+func TestReadReportsEachIOError(t *testing.T) {
+	fs, _, l := emptyLog(t, 4)
+	all := entries(1, readHeadBytes/rowBytes, 1, 1)
+	at := appendAt(t, l, all)
+	must(t, fs.FlipBit(segmentPath(at.Seq), 8*at.Offset()))
+	for n := 1; n <= 4; n++ {
+		fs.SetInjector(disk.FailOn(disk.OpRead, segmentSuffix, n, 1, disk.ErrIO))
+		_, err := l.Read(1, 1, 1)
+		if corrupt, ok := errors.AsType[*CorruptError](err); !ok || !strings.Contains(corrupt.Reason, checkDisk) {
+			t.Errorf("read %d fails: Read returned %v", n, err)
+		}
+	}
+	fs.SetInjector(nil)
+	wantEntries(t, l, all[:1])
+}
+
+// Recovery opens a segment three times to find its salt, and once more to replay it. Only the last attempt need succeed.
+func TestTransientReadErrorHidesNoNewerFormat(t *testing.T) {
+	used := usedDisk(t)
+	raiseSegmentFormat(t, used, 1)
+	for failing := range 4 {
+		fs, opens := used.Clone(), 0
+		fs.SetInjector(func(op disk.Op) disk.Fault {
+			switch {
+			case op.Name != segmentPath(1):
+			case op.Kind == disk.OpOpen:
+				opens++
+			case opens <= failing:
+				return disk.Fault{Err: disk.ErrIO}
+			}
+			return disk.Fault{}
+		})
+		if _, _, err := Open(testOptions(fs)); !errors.Is(err, ErrVersion) {
+			t.Errorf("the first %d attempts fail: Open returned %v", failing, err)
+		}
+	}
+}

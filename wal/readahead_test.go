@@ -32,14 +32,19 @@ func TestOpenReadsAhead(t *testing.T) {
 		found := map[bool]string{}
 		for _, parallel := range []bool{false, true} {
 			o := testOptions(fs.Clone())
+			tasks := 0
 			if parallel {
 				o.Run = func(task func()) func() {
+					tasks++
 					var wg sync.WaitGroup
 					wg.Go(task)
 					return wg.Wait
 				}
 			}
 			l, rec, err := Open(o)
+			if parallel && tasks == 0 {
+				t.Error("Open has started no task")
+			}
 			if err != nil {
 				found[parallel] = err.Error()
 				continue

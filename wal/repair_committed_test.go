@@ -133,11 +133,24 @@ func (d *driver) checkOverrule(t *testing.T, what string, interrupt bool) bool {
 	return true
 }
 
-// TestOverruleNeedsProof damages entry 7 of a log with entries 1 to 4 of term 1 and 5 to 8 of
-// term 3. The commit index is 2, and the member voted in term 3.
+// damagedTail damages entry 7 of a log with entries 1 to 4 of term 1 and 5 to 8 of term 3, and opens the log for repair.
+// The commit index is 2, and the member voted in term 3.
+func damagedTail(t *testing.T) (own []raft.Entry, hard raft.HardState, m *Repair) {
+	own = slices.Concat(entries(1, 4, 1, 700), entries(5, 8, 3, 700))
+	hard = raft.HardState{Term: 3, Vote: 2, Commit: 2}
+	fs, o, l := emptyLog(t, 4)
+	for i := range own {
+		must(t, l.Append(&raft.Persist{HardState: hard, Entries: own[i : i+1], MustSync: true}))
+	}
+	must(t, l.Close())
+	damageEntry(t, fs, 7)
+	m = must2(OpenRepair(o))(t)
+	t.Cleanup(func() { must(t, m.Close()) })
+	return own, hard, m
+}
+
 func TestOverruleNeedsProof(t *testing.T) {
-	own := slices.Concat(entries(1, 4, 1, 700), entries(5, 8, 3, 700))
-	hard := raft.HardState{Term: 3, Vote: 2, Commit: 2}
+	own, hard, _ := damagedTail(t)
 	forged := entry(5, 4, 50)
 	forged.CRC++
 	for _, tt := range []struct {
@@ -150,23 +163,12 @@ func TestOverruleNeedsProof(t *testing.T) {
 		{"a conflict at the commit index", entries(2, 8, 4, 50), 0, hard},
 		{"the entry before the conflict is not compared", entries(6, 8, 4, 50), 0, hard},
 		{"a wrong checksum", slices.Concat(own[:4], []raft.Entry{forged}), 0, hard},
+		{"a malformed configuration", slices.Concat(own[:4], []raft.Entry{malformedConfigAt(5, 4)}), 0, hard},
 		{"a later term", slices.Concat(own[:4], entries(5, 5, 4, 50)), 5, raft.HardState{Term: 4, Commit: 5}},
 		{"an earlier term keeps the vote", slices.Concat(own[:4], entries(5, 8, 2, 50)), 5, raft.HardState{Term: 3, Vote: 2, Commit: 8}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			s := &scene{fs: disk.NewMem()}
-			o := testOptions(s.fs)
-			mustCreate(t, o)
-			l, _ := mustOpen(t, o)
-			for i := range own {
-				must(t, l.Append(&raft.Persist{HardState: hard, Entries: own[i : i+1], MustSync: true}))
-			}
-			at := l.state.spans[6].at
-			must(t, l.Close())
-			must(t, flip(dataAt+100, 3)(s, place{name: testDir + "/" + segmentName(at.Seq), off: at.Offset()}))
-			m, err := OpenRepair(o)
-			must(t, err)
-			defer m.Close()
+			_, _, m := damagedTail(t)
 			if m.Install(raft.SnapshotMeta{Last: raft.EntryID{Index: 2, Term: 4}}) {
 				t.Error("installed a snapshot that contradicts a committed entry")
 			}
@@ -177,5 +179,36 @@ func TestOverruleNeedsProof(t *testing.T) {
 				t.Errorf("Finish: %v", err)
 			}
 		})
+	}
+}
+
+// A peer can overrule only a damaged tail, and only with entries that the peer has committed beyond this log's commit index.
+func TestDisputedRange(t *testing.T) {
+	own, _, m := damagedTail(t)
+	for peerCommit, last := range map[raft.Index]raft.Index{1: 0, 2: 0, 3: 3, 8: 8, 20: 8} { // 0: nothing to fetch
+		commit := raft.EntryID{Index: peerCommit, Term: 4}
+		if w, ok := m.Disputed(commit); ok != (last > 0) || ok && w != (Wanted{First: 3, Last: last, End: commit}) {
+			t.Errorf("the peer has committed %v: got %+v, %v", commit, w, ok)
+		}
+	}
+	m.Put(own)
+	if w, ok := m.Disputed(raft.EntryID{Index: 20, Term: 4}); ok {
+		t.Errorf("%+v is disputed in a repaired log", w)
+	}
+}
+
+// Finish writes the new tail as one batch, so Overrule takes as many entries as one Append accepts: 512 MiB.
+func TestOverruleFillsOneBatch(t *testing.T) {
+	_, o, l := emptyLog(t, 4)
+	must(t, l.Close())
+	m := must2(OpenRepair(o))(t)
+	defer m.Close()
+	data := make([]byte, 1<<20-rowBytes) // shared
+	var committed []raft.Entry
+	for i := raft.Index(1); i <= 513; i++ {
+		committed = append(committed, seal(raft.Entry{Index: i, Term: 1, Type: raft.EntryCommand, Data: data}))
+	}
+	if m.Overrule(committed) != 1 || !m.Continues(committed[511].ID()) || m.Continues(committed[512].ID()) {
+		t.Errorf("the log ends at %v, want entry 512", m.r.state.last)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/disktest"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -169,7 +170,7 @@ func repairable(err error) bool {
 	return errors.As(err, &corrupt) && corrupt.Repairable()
 }
 
-func (s *scene) repair(fs *disk.Mem) error {
+func (s *scene) repair(fs disk.FS) error {
 	o := s.o
 	o.FS = fs
 	m, err := OpenRepair(o)
@@ -329,4 +330,98 @@ func TestRepairBatchWithoutItsEnd(t *testing.T) {
 	l, _ = mustOpen(t, o)
 	defer l.Close()
 	wantEntries(t, l, entries(1, 60, 1, 1000))
+}
+
+// largeRepairScene is a closed log whose damaged entries exceed a segment. Its newest segment is nearly empty, so a repair
+// also copies an intact entry.
+func largeRepairScene(t *testing.T) *scene {
+	fs, o, l := emptyLog(t, 4)
+	s := &scene{fs: fs, o: o, entries: append(entries(1, 2, 1, 2*blockBytes), entry(3, 1, 10))}
+	appendEntries(t, l, s.entries[:2])
+	appendEntries(t, l, s.entries[2:])
+	must(t, l.Close())
+	damageEntry(t, fs, 1)
+	damageEntry(t, fs, 2)
+	return s
+}
+
+func TestDiskErrorsInRepairAreReported(t *testing.T) {
+	s := largeRepairScene(t)
+	disktest.FailEach(t, s.fs, func(fs disk.FS) (any, error) {
+		if err := s.repair(fs); err != nil {
+			return nil, err
+		}
+		return recoveredTail(fs)
+	})
+}
+
+// However little space is left, a repair either completes, or returns ErrNoSpace and can be repeated.
+func TestRepairOnAFullDisk(t *testing.T) {
+	s := largeRepairScene(t)
+	for blocks, done := int64(0), false; !done; blocks++ {
+		what := fmt.Sprintf("%d free blocks", blocks)
+		fs := s.fs.Clone()
+		fs.SetSpace(fs.Used() + blocks*blockBytes)
+		err := s.repair(fs)
+		done = err == nil
+		if done && !must2(Verify(fs, testDir))(t).OK() || !done && (!errors.Is(err, ErrNoSpace) || errors.Is(err, ErrFailed)) {
+			t.Fatalf("%s: the repair is incomplete, and returned %v", what, err)
+		}
+		fs.SetSpace(-1)
+		s.wantWhole(t, what, fs)
+	}
+}
+
+// With the lost entry's CRC gone, Put can't recognize a wrong copy. Finish must not store a copy that no member can apply.
+func TestRepairRefusesMalformedConfiguration(t *testing.T) {
+	fs, o, l := emptyLog(t, 8)
+	lost := appendAt(t, l, []raft.Entry{configAt(1, 1, testConfig(2))})
+	must(t, l.Close())
+	loseBlock(t, fs, lost)
+	before := fs.Clone()
+	m := must2(OpenRepair(o))(t)
+	defer m.Close()
+	m.Put([]raft.Entry{malformedConfigAt(1, 1)})
+	if err := m.Finish(); !errors.Is(err, raft.ErrMalformed) {
+		t.Errorf("Finish returned %v", err)
+	}
+	sameDisk(t, before, fs)
+}
+
+// A client chooses a command's data, which may look like a configuration. Only an entry's type makes it a configuration.
+func TestRepairRestoresOnlyConfigurationEntries(t *testing.T) {
+	fs, o, l := emptyLog(t, 8)
+	config, command := configAt(1, 1, testConfig(2)), configAt(2, 1, testConfig(5))
+	command.Type = raft.EntryCommand
+	s := &scene{o: o, entries: []raft.Entry{config, seal(command)}}
+	lost := appendAt(t, l, s.entries)
+	must(t, l.Close())
+	loseBlock(t, fs, lost)
+	must(t, s.repair(fs))
+	if _, rec := mustOpen(t, o); len(rec.Configs) != 1 || rec.Configs[0].At != config.ID() {
+		t.Errorf("recovered the configurations %+v", rec.Configs)
+	}
+}
+
+// A member needs the state up to Start. Start is never past the log's snapshot, even if the entries after that snapshot are gone.
+func TestRepairStart(t *testing.T) {
+	fs := usedDisk(t)
+	segments := filesWithRole(t, fs, "segment")
+	prev := raft.EntryID{Index: segments[1].First - 1, Term: 1}
+	damageEntry(t, fs, 12)
+	for _, c := range []struct{ snapshot, want raft.EntryID }{
+		{snapshot: prev, want: prev},
+		{snapshot: raft.EntryID{Index: prev.Index + 1, Term: 1}, want: prev},
+		{}, // no snapshot covers the first segment
+	} {
+		rewriteSuper(t, fs, func(s *superblock) {
+			s.start, _ = parseName(segments[1].Name, segmentSuffix)
+			s.snapshot.Last = c.snapshot
+		})
+		m := must2(OpenRepair(testOptions(fs)))(t)
+		if got := m.Start(); got != c.want {
+			t.Errorf("with a snapshot at %v, the log starts after %v, want %v", c.snapshot, got, c.want)
+		}
+		must(t, m.Close())
+	}
 }

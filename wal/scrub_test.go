@@ -225,3 +225,30 @@ func TestCoverSegmentWithoutEntries(t *testing.T) {
 		t.Errorf("the snapshot must reach index %d, want 1", to)
 	}
 }
+
+// A segment takes several steps. The fault begins with the damaged batch, wherever that batch is.
+func TestScrubReportsEntriesFromTheDamage(t *testing.T) {
+	const batchBlocks = readChunkBytes / blockBytes / 2
+	fs, _, l := emptyLog(t, 2+3*batchBlocks)
+	for i := raft.Index(1); i <= 4; i++ { // entry 4 starts the next segment
+		appendEntries(t, l, entries(i, i, 0, dataBytesFor(batchBlocks)))
+	}
+	for i := raft.Index(3); i >= 1; i-- {
+		damageEntry(t, fs, i)
+		if _, found := scrubAll(t, l); found == nil || found.Faults[0].First != i || found.Faults[0].Last != 3 {
+			t.Errorf("entries %d to 3 are damaged; found %v", i, found)
+		}
+	}
+}
+
+// The newest segment can't be dropped, so a snapshot need only cover its corrupt entries.
+func TestCoverNewestSegment(t *testing.T) {
+	fs, _, l := emptyLog(t, 8)
+	lost := appendAt(t, l, entries(1, 2, 1, 10))
+	appendEntries(t, l, entries(3, 4, 1, 10))
+	loseBlock(t, fs, lost)
+	_, err := l.Read(1, 4, 1<<20)
+	if corrupt, ok := errors.AsType[*CorruptError](err); !ok || l.CoverTo(corrupt.Faults[0]) != 2 {
+		t.Errorf("a snapshot up to entry 2 doesn't cover %v", err)
+	}
+}
