@@ -83,12 +83,20 @@ func (r *replay) resolveGap(prev raft.EntryID) {
 // fallBackToSnapshot is called after an unreadable range of the log. It replaces the entries read so far with
 // the superblock's snapshot if two conditions hold: the snapshot is past the commit index read so far, and the
 // replayed log lacks the snapshot's last entry. In that case the unreadable batches may have overwritten the
-// replayed entries, and the snapshot makes those entries unnecessary.
+// replayed entries, and the snapshot makes those entries unnecessary. The commit index doesn't matter if the
+// replayed log starts after its snapshot.
 func (r *replay) fallBackToSnapshot() {
-	if snap := r.super.snapshot; snap.Last.Index > r.commit && !r.state.contains(snap.Last) {
+	if snap := r.super.snapshot; (snap.Last.Index > r.commit || r.startsAfterSnapshot()) && !r.state.contains(snap.Last) {
 		r.noteRewrite(snap.Last.Index + 1)
 		r.state.reset(snap)
 	}
+}
+
+// startsAfterSnapshot reports whether entries are missing between the log's newest snapshot and the entries read so
+// far. The entries read then precede the installation of that snapshot, which has discarded them. Without the superblock
+// (version 0, see replayWithoutSuper), the snapshot is unknown.
+func (r *replay) startsAfterSnapshot() bool {
+	return r.super.version > 0 && r.state.prev.Index > max(r.super.snapshot.Last.Index, r.state.snapshot.Last.Index)
 }
 
 // addGapFault records that the entries [first, last.Index] were lost in the unreadable range g, and ends the

@@ -239,3 +239,20 @@ func TestLostBatchAmongOneLeadersEntries(t *testing.T) {
 		must(t, m.Close())
 	}
 }
+
+// TestLostResetToCommittedEntry is like TestLostResetBelowSegment, but the log had already committed the snapshot's last
+// entry. The commit index then doesn't reveal that the lost batch has replaced the log.
+func TestLostResetToCommittedEntry(t *testing.T) {
+	for _, last := range []raft.Index{4, 6, 10} { // of the lost batch
+		d := newDriver(1)
+		must(t, d.open())
+		d.write(t, 1, 6, 1, 1)
+		d.write(t, 7, 8, 1, 3)
+		snap := raft.SnapshotMeta{Last: d.acked.id(3), Config: testInitial().Config}
+		must(t, d.append(&raft.Persist{HardState: raft.HardState{Term: 2, Commit: 3}, Reset: &snap, Entries: entries(4, last, 2, 50)}))
+		lost := d.log.state.spans[0].at
+		d.write(t, last+1, 12, 2, 3)
+		d.killAndLose(t, lost)
+		d.wantRepaired(t, d.acked)
+	}
+}
