@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
@@ -88,6 +87,30 @@ func TestDamagedSectorsAreDetected(t *testing.T) {
 		}
 		if _, err := tryLoad(t, damaged); !detected(err) {
 			t.Fatalf("sector at %d: %v", sector, err)
+		}
+	}
+}
+
+// A damaged length can make a block end beyond the end of the file, so that the block's hash is never compared. A sender
+// that missed this damage would offer the same file forever, and a receiver would wait for bytes that never come.
+func TestBlockBeyondTheEndIsDetected(t *testing.T) {
+	in, content := incoming(t, []row{{"kv", make([]byte, 10_000)}})
+	blockAt := len(parts(t, content)[0])
+	content[blockAt+21] ^= 0x10 // adds 4096 to the stored length
+	fs := disk.NewMem()
+	d := openDir(t, fs)
+	plant(t, fs, d.path(snapName(in.Last)), content)
+	r, err := d.Receive(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	_, loadErr := load(d, in.Last, nil)
+	_, scrubErr := scrub(d, in.Last)
+	_, sendErr := sendNewest(d)
+	for name, err := range map[string]error{"load": loadErr, "scrub": scrubErr, "send": sendErr, "receive": r.Write(0, content)} {
+		if c, ok := errors.AsType[*CorruptError](err); !ok || c.Offset != int64(blockAt) {
+			t.Errorf("%s: %v, want corruption at offset %d", name, err, blockAt)
 		}
 	}
 }
@@ -209,15 +232,14 @@ func TestForgedFiles(t *testing.T) {
 func TestBombAllocatesLittle(t *testing.T) {
 	enc, _ := zstd.NewWriter(nil)
 	bomb := enc.EncodeAll(make([]byte, 64<<20), nil)
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	d := newDecoder()
-	defer d.Close()
-	if _, err := d.DecodeAll(bomb, make([]byte, 0, 1000)); err == nil {
-		t.Error("a bomb of 64 MiB fitted into 1000 bytes")
+	decode := func() {
+		d := newDecoder()
+		defer d.Close()
+		if _, err := d.DecodeAll(bomb, make([]byte, 0, 1000)); err == nil {
+			t.Error("a bomb of 64 MiB fitted into 1000 bytes")
+		}
 	}
-	runtime.ReadMemStats(&after)
-	if n := after.TotalAlloc - before.TotalAlloc; n > 4<<20 {
+	if n := allocated(decode); n > 4<<20 {
 		t.Errorf("a refused bomb took %d bytes", n)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -55,6 +57,22 @@ func sampleRows(large int) []row {
 		list = append(list, row{"kv", fmt.Appendf(nil, `{"key":"/registry/pods/%08d","value":{"n":%d,"h":"%x"}}`, i, i*7, int64(i)*int64(i)*2654435761)})
 	}
 	return append(list, row{"leases", []byte("l")})
+}
+
+// noiseRows returns one incompressible record, for a file of a little more than the given size.
+func noiseRows(size int) []row {
+	noise := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	return []row{{"kv", noise}}
+}
+
+// allocated returns the bytes that f allocates.
+func allocated(f func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
 }
 
 func openDir(t testing.TB, fs disk.FS) *Dir {

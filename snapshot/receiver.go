@@ -245,7 +245,8 @@ type verifier struct {
 }
 
 // feed verifies the file's next bytes. It returns a *[CorruptError] for the first invalid header, block
-// or footer, or [ErrUnknownFormat]. After an error, call rewind before feeding more bytes.
+// or footer, or [ErrUnknownFormat]. After an error, call rewind before feeding more bytes. With the file's last
+// byte, feed either sets done or returns an error.
 func (c *verifier) feed(b []byte) error {
 	if len(c.pending) > 0 {
 		c.pending = append(c.pending, b...)
@@ -257,6 +258,9 @@ func (c *verifier) feed(b []byte) error {
 		b = b[n:]
 	}
 	c.pending = append(c.pending[:0], b...) // b may overlap pending
+	if err == nil && !c.done && c.verified+int64(len(c.pending)) >= c.size {
+		err = errors.New("the file ends before its footer is complete") // a damaged length points beyond the end
+	}
 	if err != nil {
 		return corruptAt(c.name, c.verified, err)
 	}

@@ -72,11 +72,5 @@ func (s *Scrub) step() (done bool, err error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return false, err
 	}
-	if s.offset < s.sender.size {
-		return false, nil
-	}
-	if !s.sender.verifier.done {
-		return false, s.sender.corrupt(s.sender.verifier.verified, errors.New("the file is truncated"))
-	}
-	return true, nil
+	return s.offset >= s.sender.size, nil
 }
