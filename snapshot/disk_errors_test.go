@@ -27,6 +27,7 @@ func crowdedDir(t *testing.T, in Incoming, content []byte) *disk.Mem {
 // Each operation reports every error of the disk, and its changes are durable when it succeeds.
 func TestOperationsOnTheDisk(t *testing.T) {
 	in, content := incoming(t, sampleRows(0))
+	other, otherContent := incoming(t, sampleRows(1))
 	newest := testMeta(in.Last.Index+1, in.Last.Term).Last
 	receive := func(in Incoming, content []byte) func(*Dir) (any, error) {
 		return func(d *Dir) (any, error) { return nil, transfer(rand.New(rand.NewPCG(1, 1)), d, in, content) }
@@ -35,12 +36,14 @@ func TestOperationsOnTheDisk(t *testing.T) {
 		durable bool
 		run     func(*Dir) (any, error)
 	}{
-		"list":   {false, func(d *Dir) (any, error) { return d.List() }},
-		"load":   {false, func(d *Dir) (any, error) { return load(d, newest, nil) }},
-		"send":   {false, sendNewest},
-		"write":  {true, func(d *Dir) (any, error) { return write(d, testMeta(4, 1), sampleRows(0)) }},
-		"retain": {true, func(d *Dir) (any, error) { return nil, d.Retain(newest, newest) }},
-		"resume": {true, receive(in, content)},
+		"list":    {false, func(d *Dir) (any, error) { return d.List() }},
+		"load":    {false, func(d *Dir) (any, error) { return load(d, newest, nil) }},
+		"send":    {false, sendNewest},
+		"write":   {true, func(d *Dir) (any, error) { return write(d, testMeta(4, 1), sampleRows(0)) }},
+		"retain":  {true, func(d *Dir) (any, error) { return nil, d.Retain(newest, newest) }},
+		"resume":  {true, receive(in, content)},
+		"receive": {true, receive(other, otherContent)},
+		"resend":  {true, func(d *Dir) (any, error) { return resendAfterDamage(d, other, otherContent) }},
 		"discard": {false, func(d *Dir) (any, error) {
 			r, err := d.Receive(in)
 			if err != nil {
@@ -67,6 +70,22 @@ func TestOperationsOnTheDisk(t *testing.T) {
 			}
 		})
 	}
+}
+
+// resendAfterDamage receives a chunk of garbage, and then continues as Receiver.Write prescribes after corruption.
+func resendAfterDamage(d *Dir, in Incoming, content []byte) (any, error) {
+	r, err := d.Receive(in)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	if err := r.Write(0, make([]byte, in.Size)); !errors.Is(err, ErrCorrupt) {
+		return nil, err
+	}
+	if err := r.Write(r.Offset(), content[r.Offset():]); err != nil {
+		return nil, err
+	}
+	return r.Finish()
 }
 
 func sendNewest(d *Dir) (any, error) {

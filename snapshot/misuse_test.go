@@ -11,6 +11,13 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
+// Without a path, OpenDir must not delete temporary files in the working directory.
+func TestOpenDirNeedsAPath(t *testing.T) {
+	if _, err := OpenDir(Options{FS: vfs.NewMem()}); err == nil || !strings.Contains(err.Error(), "Options.Path") {
+		t.Errorf("got %v, want an error that names Options.Path", err)
+	}
+}
+
 func TestRetainNeedsTheSnapshotToKeep(t *testing.T) {
 	fs := vfs.NewMem()
 	d := openDir(t, fs)

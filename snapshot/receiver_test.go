@@ -136,6 +136,69 @@ func TestReceiveDetectsDamageAtOnce(t *testing.T) {
 	}
 }
 
+// A part is verified with its last byte, so a transfer that stops there keeps the part.
+func TestReceiveVerifiesAPartWithItsLastByte(t *testing.T) {
+	in, content := incoming(t, sampleRows(0))
+	r, err := openDir(t, disk.NewMem()).Receive(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, part := range parts(t, content) {
+		at, damaged := r.Offset(), bytes.Clone(part)
+		damaged[len(damaged)-1] ^= 1
+		if err := r.Write(at, damaged); corruptOffset(err) != int(at) {
+			t.Fatalf("part %d is damaged: %v, want corruption at offset %d", i, err, at)
+		}
+		if err := r.Write(at, part); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := r.Finish(); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Close(); err != nil {
+		t.Errorf("Close after Finish: %v", err)
+	}
+}
+
+func TestRepeatedChunkIsNotWritten(t *testing.T) {
+	in, content := incoming(t, sampleRows(0))
+	fs := disk.NewMem()
+	r, err := openDir(t, fs).Receive(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Write(0, content[:100]); err != nil {
+		t.Fatal(err)
+	}
+	before := fs.Ops()
+	if err := r.Write(0, content[:100]); err != nil || fs.Ops() != before || r.Offset() != 100 {
+		t.Errorf("%v, with %d disk operations, and the offset %d", err, fs.Ops()-before, r.Offset())
+	}
+}
+
+// Nothing after a damaged part can be verified, so a resumed transfer doesn't read the rest of the file into memory.
+func TestResumeStopsReadingAtDamage(t *testing.T) {
+	in, content := incoming(t, noiseRows(4*resumeBytes))
+	fs := disk.NewMem()
+	d := openDir(t, fs)
+	content[0] ^= 1
+	plant(t, fs, d.path(partName(in.Last, in.Digest)), content)
+	var read int64
+	fs.OnOp(func(op disk.Op, _ error) {
+		if op.Kind == disk.OpRead {
+			read += op.Size
+		}
+	})
+	r, err := d.Receive(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.Offset() != 0 || read > in.Size/2 {
+		t.Errorf("resumed at %d after reading %d of %d bytes", r.Offset(), read, in.Size)
+	}
+}
+
 // The partial file may hold anything after a crash: what isn't proven goes.
 func TestReceiveIgnoresRottenPartialFile(t *testing.T) {
 	in, content := incoming(t, sampleRows(20_000))

@@ -53,6 +53,22 @@ func TestScrub(t *testing.T) {
 	}
 }
 
+func TestScrubReadsALargeFileInSteps(t *testing.T) {
+	d := openDir(t, disk.NewMem())
+	info := mustWrite(t, d, testMeta(9, 2), noiseRows(3*scrubBytes))
+	s := d.Scrub(info.Last)
+	for done := false; !done; {
+		before := s.BytesRead()
+		done = s.Step()
+		if n := s.BytesRead() - before; n > 256<<10 {
+			t.Errorf("a step read %d bytes", n)
+		}
+	}
+	if s.Err() != nil || s.BytesRead() != info.Size {
+		t.Errorf("read %d of %d bytes: %v", s.BytesRead(), info.Size, s.Err())
+	}
+}
+
 // Errors that say nothing about the disk are no damage: the scrub goes on once they are over.
 func TestScrubOutlastsPassingErrors(t *testing.T) {
 	fs := disk.NewMem()

@@ -95,3 +95,24 @@ func TestSenderOfAFileCutShort(t *testing.T) {
 		t.Errorf("%d of %d bytes, %v", len(got), info.Size, err)
 	}
 }
+
+// A resumed transfer first verifies the bytes that the peer already has. An error in that read fails the transfer too.
+func TestSenderReportsReadErrorBeforeTheOffset(t *testing.T) {
+	fs := disk.NewMem()
+	d := openDir(t, fs)
+	s, err := d.OpenToSend(mustWrite(t, d, testMeta(9, 2), sampleRows(0)).Last)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	fs.SetInjector(disk.FailOn(disk.OpRead, snapSuffix, 1, 1, disk.ErrIO))
+	if got, err := sendAll(s, s.Size()/2, 4096); !errors.Is(err, disk.ErrIO) || !errors.Is(s.Failed(), disk.ErrIO) {
+		t.Errorf("sent %d bytes: %v; Failed returns %v", len(got), err, s.Failed())
+	}
+}
+
+func TestNothingToSendFromAnEmptyDirectory(t *testing.T) {
+	if _, err := openDir(t, disk.NewMem()).OpenNewestToSend(); err == nil {
+		t.Error("OpenNewestToSend succeeded")
+	}
+}

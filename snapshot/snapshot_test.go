@@ -184,6 +184,39 @@ func TestListRetain(t *testing.T) {
 	}
 }
 
+// A file whose name only resembles a snapshot's name belongs to someone else, so a Dir neither lists nor deletes the file.
+func TestSimilarNamesAreIgnored(t *testing.T) {
+	const number = "000000000000000a"
+	foreign := []string{
+		number + "-" + number,
+		number + "-" + number + "-" + number,
+		number + "-000000000000000A.snap",
+		number + "-000000000000000g.snap",
+		number + "-a.snap",
+		number + ".snap",
+		number + "-" + number + "-" + number + ".snap",
+		number + "-" + number + ".part",
+	}
+	fs := disk.NewMem()
+	d := openDir(t, fs)
+	info := mustWrite(t, d, testMeta(100, 2), nil)
+	for _, name := range foreign {
+		plant(t, fs, d.path(name), nil)
+		if IsName(name) || IsUnfinished(name) {
+			t.Errorf("%s counts as a snapshot", name)
+		}
+	}
+	if list, err := d.List(); err != nil || len(list) != 1 || list[0] != info {
+		t.Errorf("listed %v, %v; want only %v", list, err, info)
+	}
+	if err := d.Retain(info.Last, info.Last); err != nil {
+		t.Fatal(err)
+	}
+	if names, _ := fs.List("data/snap"); len(names) != len(foreign)+1 {
+		t.Errorf("only %v remain", names)
+	}
+}
+
 func TestForeignSnapshotIsRefused(t *testing.T) {
 	fs := disk.NewMem()
 	d := openDir(t, fs)
@@ -218,6 +251,30 @@ func TestTooLargeSnapshotIsRefused(t *testing.T) {
 		}
 		if _, err := d.Open(raft.EntryID{Index: 9, Term: 2}); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("limits %d, %d: %v", o.FileBytesMax, o.RawBytesMax, err)
+		}
+	}
+}
+
+// Writing, receiving and loading agree on the limits: each accepts a snapshot of exactly the limit, and none accepts more.
+func TestSizeLimitsAreInclusive(t *testing.T) {
+	const rawBytes = 1 + 100 // the record and its length
+	list := []row{{"kv", make([]byte, 100)}}
+	in, content := incoming(t, list)
+	for _, c := range []struct {
+		file, raw int64
+		want      error
+	}{{in.Size, rawBytes, nil}, {in.Size - 1, rawBytes, ErrTooLarge}, {in.Size, rawBytes - 1, ErrTooLarge}} {
+		fs := disk.NewMem()
+		d, err := OpenDir(Options{FS: fs, Path: "snap", Cluster: testCluster, FileBytesMax: c.file, RawBytesMax: c.raw})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, writeErr := write(d, testMeta(in.Last.Index, in.Last.Term), list)
+		receiveErr := transfer(rand.New(rand.NewPCG(1, 1)), d, in, content)
+		plant(t, fs, d.path(snapName(in.Last)), content)
+		_, loadErr := load(d, in.Last, nil)
+		if !errors.Is(writeErr, c.want) || !errors.Is(receiveErr, c.want) || !errors.Is(loadErr, c.want) {
+			t.Errorf("limits %d, %d: write: %v; receive: %v; load: %v; want %v", c.file, c.raw, writeErr, receiveErr, loadErr, c.want)
 		}
 	}
 }

@@ -32,3 +32,13 @@ func TestWriterDoesNotReuseSourceMemory(t *testing.T) {
 		t.Errorf("the Source's value became %q", value)
 	}
 }
+
+// A compressor costs more than a small snapshot, so each Writer after the first borrows an idle compressor.
+func TestWritersReuseTheCompressor(t *testing.T) {
+	d, list := openDir(t, vfs.NewMem()), sampleRows(0)
+	first := allocated(func() { mustWrite(t, d, testMeta(10, 2), list) })
+	second := allocated(func() { mustWrite(t, d, testMeta(20, 2), list) })
+	if second > first/4 {
+		t.Errorf("the first snapshot allocates %d bytes, and the second %d", first, second)
+	}
+}
