@@ -167,6 +167,7 @@ func TestRevisionAt(t *testing.T) {
 		"no times":                          {[]int64{0, 0}, 0, 9, Moment{Earliest: 1, Latest: 3, TooOld: true}},
 		"after the upgrade":                 {[]int64{0, 0, -10, 20}, 0, 15, exact(4)},
 		"before the upgrade":                {[]int64{0, 0, -10, 20}, 0, 5, Moment{Earliest: 1, Latest: 3, Recorded: true, TooOld: true}},
+		"compacted at the upgrade":          {[]int64{0, 0, -10, 20}, 3, 15, exact(4)},
 		"after the compacted revision":      {[]int64{10, -20, 30}, 3, 25, exact(3)},
 		"before the compacted revision":     {[]int64{10, -20, 30}, 3, 15, tooOld(3)},
 		"clock went back":                   {[]int64{10, 40, 20, 50}, 0, 30, either(2, 4)},
@@ -226,5 +227,45 @@ func TestChangesOfALargeRevision(t *testing.T) {
 	finishCompactions(t, s)
 	if n := changes(-1); n != keys-2000 {
 		t.Errorf("%d changes after the compaction", n)
+	}
+}
+
+// A page may start before or inside a large revision, and then has no change from that position on.
+func TestChangesResumeInALargeRevision(t *testing.T) {
+	const keys, first, inRange = 6000, 1500, 3000
+	s := NewStore(Options{ChunkBytes: 4096})
+	for i := range keys {
+		mustPut(t, s, numberedKey(i), nil)
+	}
+	if _, err := s.DeleteRange(&DeleteRangeRequest{Key: []byte("k/"), End: []byte("k0")}, nil); err != nil {
+		t.Fatal(err)
+	}
+	for _, sub := range []int64{0, first / 2, keys / 2, keys - 1} {
+		last, n := Revision{Main: s.Revision(), Sub: sub}, int64(0)
+		for c := range s.View().Changes(numberedKey(first), numberedKey(first+inRange), 0, last) {
+			if !c.Revision.Less(last) {
+				t.Fatalf("from deletion %d: %v follows %v", sub, c.Revision, last)
+			}
+			last = c.Revision
+			n++
+		}
+		if want := min(max(sub-first, 0), inRange) + inRange; n != want {
+			t.Errorf("from deletion %d: %d changes, want %d", sub, n, want)
+		}
+	}
+}
+
+// If the compacted revision wrote a key twice, only the last write remains, even before physical compaction.
+func TestChangesOfAKeyWrittenTwice(t *testing.T) {
+	s, key := NewStore(Options{}), []byte("k")
+	put := func(value string) Op { return Op{Put: &PutRequest{Key: key, Value: []byte(value)}} }
+	if _, err := s.Txn(&TxnRequest{Success: []Op{put("first"), put("last")}}, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Compact(s.Revision()); err != nil {
+		t.Fatal(err)
+	}
+	if got := slices.Collect(s.View().Changes(key, nil, 0, Revision{})); len(got) != 1 || string(got[0].KV.Value) != "last" {
+		t.Errorf("got %+v, want only the last write", got)
 	}
 }

@@ -3,6 +3,7 @@ package mvcc_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -78,20 +79,38 @@ func TestWatchPublishAfterMerge(t *testing.T) {
 // During a merge, the index points to the new chunk for some keys and to the old chunks for others. Snapshots, backups
 // and hashes must be the same after every step.
 func TestReadsDuringMerge(t *testing.T) {
-	x := newScript(t)
-	x.s = mvcc.NewStore(mvcc.Options{ChunkBytes: 1000})
-	for range 15 {
-		x.put("discarded", strings.Repeat("v", 20))
+	put := func(key string) mvcc.Op { return mvcc.Op{Put: &mvcc.PutRequest{Key: []byte(key), Value: []byte("v")}} }
+	for name, c := range map[string]struct {
+		oldest   string // the key of the first record that the merge copies
+		together int    // the writes in each revision
+	}{
+		"single writes": {"discarded", 1},
+		"transactions":  {"hot", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x := newScript(t)
+			x.s = mvcc.NewStore(mvcc.Options{ChunkBytes: 1000})
+			for range 15 {
+				x.put(c.oldest, strings.Repeat("v", 20))
+			}
+			compacted := x.s.Revision()
+			for i := range 60 {
+				for ops := range slices.Chunk([]mvcc.Op{put("hot"), put(fmt.Sprint("cold", i/2))}, c.together) {
+					if _, err := x.s.Txn(&mvcc.TxnRequest{Success: ops}, nil); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			x.compact(compacted)
+			checkReadsDuringMerge(t, x.s)
+		})
 	}
-	compacted := x.s.Revision()
-	for i := range 60 {
-		x.put("hot", "v")
-		x.put(fmt.Sprint("cold", i/2), "v")
-	}
-	x.compact(compacted)
+}
+
+func checkReadsDuringMerge(t *testing.T, s *mvcc.Store) {
 	read := func() string {
 		var b strings.Builder
-		v := x.s.View()
+		v := s.View()
 		err := v.Export(func(r mvcc.Record) error { _, err := fmt.Fprintln(&b, r); return err })
 		for rows := v.Rows(); ; {
 			key, value, ok := rows.Next()
@@ -104,8 +123,8 @@ func TestReadsDuringMerge(t *testing.T) {
 		return fmt.Sprint(b.String(), hash, err, hashErr)
 	}
 	want, merging := read(), 0
-	for step := 1; !x.s.CompactStep(1); step++ {
-		if x.s.DropViewIfMerging() {
+	for step := 1; !s.CompactStep(1); step++ {
+		if s.DropViewIfMerging() {
 			merging++
 			if got := read(); got != want {
 				t.Fatalf("after step %d:\n%s\nwant:\n%s", step, got, want)

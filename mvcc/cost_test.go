@@ -3,6 +3,7 @@ package mvcc
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 )
 
@@ -92,6 +93,54 @@ func TestCostOfKeysCreatedSince(t *testing.T) {
 		}
 		if got := read(); got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+// The changes of a quiet range come from the index. The test erases the history of another key, so that reading that
+// history panics.
+func TestCostOfChangesOfAQuietRange(t *testing.T) {
+	s := NewStore(Options{ChunkBytes: 1000})
+	mustPut(t, s, []byte("a/quiet"), nil)
+	for range 1000 {
+		mustPut(t, s, []byte("busy"), nil)
+	}
+	for _, c := range s.log.chunks[1 : len(s.log.chunks)-1] {
+		c.data = nil
+	}
+	if got := slices.Collect(s.View().Changes([]byte("a/"), []byte("a0"), 0, Revision{})); len(got) != 1 {
+		t.Errorf("got %+v, want one change", got)
+	}
+}
+
+// Only the first write after a view copies the nodes of the index.
+func TestCostOfWritesAfterAView(t *testing.T) {
+	const keys, bytesPerPut = 1000, 500 // a leaf has about 2000 bytes
+	s := numberedStore(t, keys)
+	s.View()
+	bytes := allocated(func() {
+		for i := range keys {
+			mustPut(t, s, numberedKey(i), nil)
+		}
+	})
+	if bytes > keys*bytesPerPut {
+		t.Errorf("%d puts allocate %d bytes, want at most %d for each", keys, bytes, bytesPerPut)
+	}
+}
+
+// A limit bounds the keys that a request reads, unless the request must find its result among all keys of the range.
+func TestReadsOfARequest(t *testing.T) {
+	for _, c := range []struct {
+		request RangeRequest
+		want    int64 // 0 for the whole range
+	}{
+		{RangeRequest{}, 0},
+		{RangeRequest{Limit: 10}, 11}, // one more key decides RangeResult.More
+		{RangeRequest{Limit: 10, MinModRevision: 5}, 0},
+		{RangeRequest{Limit: 10, SortTarget: SortByValue, SortOrder: SortAscend}, 0},
+	} {
+		if got := c.request.Reads(); got != c.want {
+			t.Errorf("%+v reads %d keys, want %d", c.request, got, c.want)
 		}
 	}
 }

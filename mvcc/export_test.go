@@ -46,6 +46,11 @@ func (s *Store) CheckInvariants() error {
 }
 
 func (s *Store) checkHistory() error {
+	for i, c := range s.log.chunks {
+		if c.used == 0 {
+			return fmt.Errorf("chunk %d has no record", i)
+		}
+	}
 	cur, last := s.log.extent().seek(0), Revision{}
 	for {
 		r, v, ok := cur.next()

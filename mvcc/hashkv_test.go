@@ -145,6 +145,12 @@ func TestHashKVCases(t *testing.T) {
 			x.compact(x.put("a", "2"))
 			x.put("a", "3")
 		},
+		"born again after the second compaction": func(x *script) {
+			x.put("a", "1")
+			x.compact(x.del("a", ""))
+			x.compact(x.put("b", "1")) // discards the tombstone, although the key has a later version
+			x.put("a", "2")
+		},
 		"twelve compactions, ten answers": func(x *script) {
 			x.put("z", "kept")
 			for i := range 12 {

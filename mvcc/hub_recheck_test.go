@@ -97,4 +97,8 @@ func TestFinalProgress(t *testing.T) {
 	if got := hub.FinalProgress(1); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
+	hub.Close(1)
+	if got := hub.FinalProgress(1); len(got) > 0 {
+		t.Errorf("for a closed stream: got %+v", got)
+	}
 }

@@ -227,6 +227,50 @@ func TestTreeFill(t *testing.T) {
 	}
 }
 
+// Deletions free the leaves that they empty, and join the leaves that they leave almost empty.
+func TestTreeShrinks(t *testing.T) {
+	const leaves = 41
+	for name, c := range map[string]struct {
+		deleted    func(i int) bool
+		wantLeaves int
+	}{
+		"every second leaf":       {func(i int) bool { return i/nodeMax%2 == 1 }, leaves/2 + 1},
+		"most keys of every leaf": {func(i int) bool { return i%nodeMax > 0 }, 1},
+	} {
+		tr := newTree()
+		for i := range leaves * nodeMax {
+			tr.set(fakeItem(numberedKey(i), 1, false))
+		}
+		for i := range leaves * nodeMax {
+			if c.deleted(i) {
+				tr.delete(numberedKey(i))
+			}
+		}
+		if _, err := tr.root.check(nil, nil, true); err != nil || len(tr.root.leaves()) != c.wantLeaves {
+			t.Errorf("%s: %d leaves remain, want %d: %v", name, len(tr.root.leaves()), c.wantLeaves, err)
+		}
+	}
+}
+
+// Ranges that arrive in order must not turn the interval tree into a list, which each write would have to search.
+func TestWatchIndexIsBalanced(t *testing.T) {
+	const ranges, depthMax = 1024, 40
+	x := newWatchIndex()
+	for i := range ranges {
+		x.join(spanOf(numberedKey(i), numberedKey(i+1)))
+	}
+	var depth func(*group) int
+	depth = func(g *group) int {
+		if g == nil {
+			return 0
+		}
+		return 1 + max(depth(g.left), depth(g.right))
+	}
+	if got := depth(x.ranges); got > depthMax {
+		t.Errorf("%d ranges form a tree of depth %d, want at most %d", ranges, got, depthMax)
+	}
+}
+
 // TestWatchIndex compares the interval tree with looking at every range.
 func TestWatchIndex(t *testing.T) { rapid.Check(t, watchIndexModel) }
 

@@ -2,7 +2,9 @@ package mvcc_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/mvcc"
@@ -91,39 +93,48 @@ func TestLoaderRefuses(t *testing.T) {
 	}
 	// a@2 rank 0 · c@4 deleted rank 2 · b@5 rank 1 · b@6 · a@7 deleted · a@8
 	for name, f := range map[string]alter{
-		"revision zero":           described(func(m *mvcc.SnapshotMeta) { m.Revision = 0 }),
-		"revision too low":        described(func(m *mvcc.SnapshotMeta) { m.Revision = 7 }),
-		"compacted beyond it":     described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = 9 }),
-		"compacted below -1":      described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = -2 }),
-		"compacted later":         described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = 6 }),
-		"compacted earlier":       described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = 3 }),
-		"more keys than records":  described(func(m *mvcc.SnapshotMeta) { m.Keys = 7 }),
-		"too many keys":           described(func(m *mvcc.SnapshotMeta) { m.Keys, m.Records = 1<<40, 1<<41 }),
-		"a key without records":   described(func(m *mvcc.SnapshotMeta) { m.Keys = 4 }),
-		"a key too few":           described(func(m *mvcc.SnapshotMeta) { m.Keys = 2 }),
-		"a record too few":        described(func(m *mvcc.SnapshotMeta) { m.Records++ }),
-		"a record too many":       described(func(m *mvcc.SnapshotMeta) { m.Records-- }),
-		"another state hash":      described(func(m *mvcc.SnapshotMeta) { m.Live++ }),
-		"no key":                  record(0, func(r *mvcc.Record) { r.Key = nil }),
-		"another key":             record(3, func(r *mvcc.Record) { r.Key = []byte("bb") }),
-		"keys out of order":       record(1, func(r *mvcc.Record) { r.Key = []byte("aa") }),
-		"another rank":            record(1, func(r *mvcc.Record) { r.Rank = 0 }),
-		"revision one":            record(0, func(r *mvcc.Record) { r.Revision.Main, r.CreateRevision = 1, 1 }),
-		"revision repeated":       record(1, func(r *mvcc.Record) { r.Revision.Main = 2 }),
-		"revision negative":       record(0, func(r *mvcc.Record) { r.Revision.Sub = -1 }),
-		"value changed":           record(5, func(r *mvcc.Record) { r.Value = []byte("x") }),
-		"lease changed":           record(5, func(r *mvcc.Record) { r.Lease = 1 }),
-		"version skipped":         record(3, func(r *mvcc.Record) { r.Version = 3 }),
-		"version negative":        record(3, func(r *mvcc.Record) { r.Version = -1 }),
-		"create revision changed": record(3, func(r *mvcc.Record) { r.CreateRevision = 2 }),
-		"created at zero":         record(0, func(r *mvcc.Record) { r.CreateRevision, r.Version = 0, 2 }),
-		"created later":           record(3, func(r *mvcc.Record) { r.CreateRevision = 7 }),
-		"first version elsewhere": record(2, func(r *mvcc.Record) { r.CreateRevision = 3 }),
-		"no first version":        record(2, func(r *mvcc.Record) { r.Version, r.CreateRevision = 2, 3 }),
-		"tombstone with a value":  record(4, func(r *mvcc.Record) { r.Value = []byte("x") }),
-		"tombstone with a lease":  record(4, func(r *mvcc.Record) { r.Lease = 1 }),
-		"tombstone twice":         record(5, func(r *mvcc.Record) { *r = mvcc.Record{Key: r.Key, Revision: r.Revision} }),
-		"tombstone of no key":     record(2, func(r *mvcc.Record) { *r = mvcc.Record{Rank: 1, Key: r.Key, Revision: r.Revision} }),
+		"revision zero":                  described(func(m *mvcc.SnapshotMeta) { m.Revision = 0 }),
+		"revision too low":               described(func(m *mvcc.SnapshotMeta) { m.Revision = 7 }),
+		"compacted beyond it":            described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = 9 }),
+		"compacted below -1":             described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = -2 }),
+		"compacted later":                described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = 6 }),
+		"compacted earlier":              described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = 3 }),
+		"more keys than records":         described(func(m *mvcc.SnapshotMeta) { m.Keys = 7 }),
+		"too many keys":                  described(func(m *mvcc.SnapshotMeta) { m.Keys, m.Records = 1<<40, 1<<41 }),
+		"a key without records":          described(func(m *mvcc.SnapshotMeta) { m.Keys = 4 }),
+		"a key too few":                  described(func(m *mvcc.SnapshotMeta) { m.Keys = 2 }),
+		"a record too few":               described(func(m *mvcc.SnapshotMeta) { m.Records++ }),
+		"a record too many":              described(func(m *mvcc.SnapshotMeta) { m.Records-- }),
+		"another state hash":             described(func(m *mvcc.SnapshotMeta) { m.Live++ }),
+		"no key":                         record(0, func(r *mvcc.Record) { r.Key = nil }),
+		"another key":                    record(3, func(r *mvcc.Record) { r.Key = []byte("bb") }),
+		"keys out of order":              record(1, func(r *mvcc.Record) { r.Key = []byte("aa") }),
+		"another rank":                   record(1, func(r *mvcc.Record) { r.Rank = 0 }),
+		"revision one":                   record(0, func(r *mvcc.Record) { r.Revision.Main, r.CreateRevision = 1, 1 }),
+		"revision repeated":              record(1, func(r *mvcc.Record) { r.Revision.Main = 2 }),
+		"revision negative":              record(0, func(r *mvcc.Record) { r.Revision.Sub = -1 }),
+		"value changed":                  record(5, func(r *mvcc.Record) { r.Value = []byte("x") }),
+		"lease changed":                  record(5, func(r *mvcc.Record) { r.Lease = 1 }),
+		"version skipped":                record(3, func(r *mvcc.Record) { r.Version = 3 }),
+		"version negative":               record(3, func(r *mvcc.Record) { r.Version = -1 }),
+		"create revision changed":        record(3, func(r *mvcc.Record) { r.CreateRevision = 2 }),
+		"created at zero":                record(0, func(r *mvcc.Record) { r.CreateRevision, r.Version = 0, 2 }),
+		"created later":                  record(3, func(r *mvcc.Record) { r.CreateRevision = 7 }),
+		"first version elsewhere":        record(2, func(r *mvcc.Record) { r.CreateRevision = 3 }),
+		"no first version":               record(2, func(r *mvcc.Record) { r.Version, r.CreateRevision = 2, 3 }),
+		"tombstone with a value":         record(4, func(r *mvcc.Record) { r.Value = []byte("x") }),
+		"tombstone with a lease":         record(4, func(r *mvcc.Record) { r.Lease = 1 }),
+		"tombstone below the compaction": record(1, func(r *mvcc.Record) { r.Revision.Main = 3 }),
+		"one key at two ranks":           record(1, func(r *mvcc.Record) { r.Key = []byte("b") }),
+		"no key at the first rank": func(m *mvcc.SnapshotMeta, r []mvcc.Record) []mvcc.Record {
+			m.Keys++
+			for i := range r {
+				r[i].Rank++
+			}
+			return r
+		},
+		"tombstone twice":     record(5, func(r *mvcc.Record) { *r = mvcc.Record{Key: r.Key, Revision: r.Revision} }),
+		"tombstone of no key": record(2, func(r *mvcc.Record) { *r = mvcc.Record{Rank: 1, Key: r.Key, Revision: r.Revision} }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, r := meta, append([]mvcc.Record(nil), recs...)
@@ -134,6 +145,43 @@ func TestLoaderRefuses(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Join reports a part's first bad record by its key, although valid records follow.
+func TestJoinRefusesABadRecord(t *testing.T) {
+	created := func(rank uint64, key string, rev int64) mvcc.Record {
+		return mvcc.Record{Rank: rank, Key: []byte(key), Revision: mvcc.Revision{Main: rev}, CreateRevision: rev, Version: 1}
+	}
+	for name, bad := range map[string]mvcc.Record{
+		"rank beyond the keys":    created(9, "b", 3),
+		"rank of another key":     created(0, "b", 3),
+		"an existing key created": created(0, "a", 3),
+	} {
+		l, err := mvcc.NewLoader(mvcc.SnapshotMeta{Revision: 4, CompactRevision: -1, Keys: 3, Records: 3}, mvcc.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = addSome(l, []mvcc.Record{created(0, "a", 2), bad, created(2, "c", 4)})
+		if !errors.Is(err, mvcc.ErrBadSnapshot) || !strings.Contains(err.Error(), fmt.Sprintf("%q", bad.Key)) {
+			t.Errorf("%s: got %v, want ErrBadSnapshot for the key %q", name, err, bad.Key)
+		}
+	}
+}
+
+// A store that was loaded from a snapshot doesn't know the last command's time. The replicas' hashes must stay equal
+// if the next command has no time.
+func TestLoadedStoreKeepsTheSameHash(t *testing.T) {
+	x := newScript(t)
+	x.s.SetAttribution(mvcc.Attribution{Time: 10, User: "alice"})
+	x.put("a", "1")
+	loaded := reloaded(t, x.s.View())
+	for _, s := range []*mvcc.Store{x.s, loaded} {
+		s.SetAttribution(mvcc.Attribution{})
+		s.DeleteKeys([][]byte{[]byte("a")}, nil)
+	}
+	if loaded.Hash() != x.s.Hash() {
+		t.Errorf("the loaded store has the hash %#x, want %#x", loaded.Hash(), x.s.Hash())
 	}
 }
 

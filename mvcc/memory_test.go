@@ -224,3 +224,40 @@ func TestMemoryOfHub(t *testing.T) {
 	g.atMost("compacted", 0.1, quota)
 	runtime.KeepAlive(h)
 }
+
+// The hub frees the buffers that a very large revision has grown.
+func TestMemoryOfHubAfterLargeRevision(t *testing.T) {
+	const quota = 5 << 20
+	g := newGauge(t)
+	g.fill(quota, 1)
+	h, drop := mvcc.NewHub(g.s, mvcc.HubOptions{}), func(mvcc.StreamID, []mvcc.WatchResponse) {}
+	h.Open(1)
+	h.Grant(1, plenty)
+	h.Create(1, &mvcc.WatchRequest{Key: []byte{0}, End: []byte{0}})
+	g.deleteAll()
+	g.compact()
+	h.Publish(drop)
+	g.work()
+	g.atMost("compacted", 0.2, quota)
+	runtime.KeepAlive(h)
+}
+
+// A caller that keeps the result of one put doesn't keep the previous values that other puts have returned.
+func TestMemoryOfPutResults(t *testing.T) {
+	const quota = 4 << 20
+	g := newGauge(t)
+	kept, err := g.s.Put(&mvcc.PutRequest{Key: []byte("kept")}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.fill(quota, 1<<20)
+	for i := range g.keys {
+		if _, err := g.s.Put(&mvcc.PutRequest{Key: scattered(i), PrevKV: true}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	g.compact()
+	g.work()
+	g.atMost("compacted", 0.4, quota)
+	runtime.KeepAlive(kept)
+}

@@ -14,7 +14,7 @@ import (
 
 // checkRows compares the rows of etcd's table with the records of a snapshot,
 // and reads them twice.
-func checkRows(t *rapid.T, v *mvcc.View) {
+func checkRows(t rapid.TB, v *mvcc.View) {
 	var want []string
 	raised := v.Exporter().Meta().Raised
 	add := func(r mvcc.Revision, mark string, kv *mvccpb.KeyValue) {

@@ -242,6 +242,20 @@ func TestWatchPrevKV(t *testing.T) {
 	x.expect("0: created", "0: put a=2@3 put a=3@4<2@3 del a=@5<3@4 put a=4@6")
 }
 
+// The previous version is that of the previous revision. A key that one transaction creates and deletes has none.
+func TestWatchPrevKVOfAKeyThatNeverExisted(t *testing.T) {
+	x := newWatching(t, 0)
+	x.watch(mvcc.WatchRequest{Key: []byte("a"), PrevKV: true, ID: mvcc.AutoWatchID})
+	ops := []mvcc.Op{{Put: &mvcc.PutRequest{Key: []byte("a"), Value: []byte("1")}}, {Delete: &mvcc.DeleteRangeRequest{Key: []byte("a")}}}
+	for range 2 { // the second time, the key has a tombstone
+		if _, err := x.s.Txn(&mvcc.TxnRequest{Success: ops}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	x.publish()
+	x.expect("0: created", "0: put a=1@2 del a=@2 put a=1@3 del a=@3")
+}
+
 // Catching up goes in slices of whole revisions, and watchers that are close
 // together take the same slices.
 func TestWatchSlices(t *testing.T) {
