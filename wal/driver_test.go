@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
@@ -90,6 +91,10 @@ func (d *driver) compare(rec *Recovered) error {
 	d.pending = nil
 	if err != nil {
 		return wrongLog{fmt.Errorf("%w; found: %s", err, brief(rec))}
+	}
+	// A power loss can tear a block, which then looks like damage, but never separates two intact batches.
+	if !d.damaged && strings.Contains(fmt.Sprint(rec.Damage), "not contiguous") {
+		return wrongLog{fmt.Errorf("an undamaged log reports a gap: %s", brief(rec))}
 	}
 	// Everything found is durable now, a higher commit index too. If it is
 	// lower than was written, it is still at least that of the snapshot.

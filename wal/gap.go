@@ -22,7 +22,7 @@ func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
 	if sb.problem == "" {
 		sb.problem = "batch is not contiguous with the preceding log"
 	}
-	if !sb.intact || r.gap == nil {
+	if !sb.intact || r.gap == nil && !r.truncatesBeforeStart(sb) {
 		r.recordDamage(im, sb)
 	}
 	if r.gap == nil {
@@ -43,6 +43,13 @@ func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
 		r.resolveGap(sb.h.prev)
 	}
 	return r.applyBatch(im, sb)
+}
+
+// truncatesBeforeStart reports whether an undamaged batch is the next batch, but follows an entry before the
+// start of the replayed log. That is no damage: a leader has overwritten the first entries of the oldest segment, and a
+// compaction has since removed the segment that held that entry.
+func (r *replay) truncatesBeforeStart(sb scannedBatch) bool {
+	return !sb.fromTrailer && r.chainKnown && sb.h.chain == r.chain && sb.h.prev.Index < r.state.prev.Index
 }
 
 // resolveGap determines which entries were lost in r.gap, a range of the log files that was durable but

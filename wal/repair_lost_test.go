@@ -256,3 +256,19 @@ func TestLostResetToCommittedEntry(t *testing.T) {
 		d.wantRepaired(t, d.acked)
 	}
 }
+
+// TestTruncationBelowOldestSegment compacts a log until its oldest segment begins with entries that a later batch of
+// the same segment has replaced. That batch follows an entry that no segment has any more, and the log is still healthy.
+func TestTruncationBelowOldestSegment(t *testing.T) {
+	d := newDriver(1)
+	must(t, d.open())
+	first := d.write(t, 1, 6, 1, 1)
+	replaced := d.write(t, 7, 8, 1, 1)
+	conflict := d.write(t, 4, 10, 2, 9)
+	if first.Seq == replaced.Seq || replaced.Seq != conflict.Seq {
+		t.Fatalf("the batches are at %v, %v and %v; want the last two in the second segment", first, replaced, conflict)
+	}
+	must(t, d.compactTo(9, 10))
+	must(t, d.log.RunJobs())
+	must(t, d.restart())
+}
