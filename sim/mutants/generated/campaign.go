@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
+	"time"
 )
 
 // campaign judges a sample.
 type campaign struct {
 	overlay *overlay
 	results []*result
+	labels  map[string]label
 	last    map[string]result // the published results, by ID
 }
 
@@ -20,7 +23,7 @@ func newCampaign(o *overlay, sample []*mutant) (*campaign, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &campaign{overlay: o}
+	c := &campaign{overlay: o, labels: labels}
 	for _, m := range sample {
 		c.results = append(c.results, &result{mutant: m, label: labels[m.id()], ID: m.id()})
 	}
@@ -87,7 +90,7 @@ func (c *campaign) test(pkg string, mutants []*result, verdictOf func(*result) *
 
 // hunt runs a program on some mutants, and fills in the verdict of that program.
 func (c *campaign) hunt(p *program, mutants []*result, verdictOf func(*result) *verdict) error {
-	h := newHunter(p, *budget)
+	h := newHunter(p, func(m *mutant) time.Duration { return budgetOf(m, c.labels[m.id()], p) })
 	return inParallel("mutants in "+p.subject(), len(mutants), func(i int) error {
 		r := mutants[i]
 		last := c.last[r.ID]
@@ -97,6 +100,21 @@ func (c *campaign) hunt(p *program, mutants []*result, verdictOf func(*result) *
 		fmt.Printf("%v\n\t%s\n", r.mutant, verdictOf(r).describe())
 		return nil
 	})
+}
+
+// syncBudgetFactor gives a dropped sync more time, because every run reaches a sync, and few runs depend on that sync.
+const syncBudgetFactor = 4
+
+// budgetOf returns the CPU time that a program may spend on a mutant. If a library's tests must kill the mutant, they
+// all run, so that the command's success doesn't depend on their order or on the machine's speed.
+func budgetOf(m *mutant, l label, p *program) time.Duration {
+	switch {
+	case m.inLibrary() && p.pkg == m.pkg() && !m.forEstimate() && !l.harmless:
+		return math.MaxInt64
+	case m.kind == droppedSync:
+		return syncBudgetFactor * *budget
+	}
+	return *budget
 }
 
 // checkGaps lists the mutants that need a check, a test or another label.

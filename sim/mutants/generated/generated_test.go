@@ -28,7 +28,7 @@ func TestSpecimen(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.journal.file.Close()
-	h := newHunter(p, time.Minute)
+	h := newHunter(p, func(*mutant) time.Duration { return time.Minute })
 	var got []string
 	for _, m := range o.mutants {
 		var v verdict

@@ -25,17 +25,14 @@ type verdict struct {
 
 func (v *verdict) killed() bool { return v.Failure != "" }
 
-// syncBudgetFactor gives a dropped sync more time, because every run reaches a sync, and few runs depend on that sync.
-const syncBudgetFactor = 4
-
 // hunter runs one program on mutants.
 type hunter struct {
 	*program
-	budget   time.Duration // CPU time for one mutant
+	budget   func(*mutant) time.Duration // CPU time for one mutant
 	controls func() ([]execution, error)
 }
 
-func newHunter(p *program, budget time.Duration) *hunter {
+func newHunter(p *program, budget func(*mutant) time.Duration) *hunter {
 	return &hunter{program: p, budget: budget, controls: sync.OnceValues(p.passingControls)}
 }
 
@@ -63,10 +60,7 @@ func (h *hunter) hunt(m *mutant, last verdict, v *verdict) error {
 	}
 	reaching := promising(controls, m)
 	v.Reaching += len(reaching)
-	left := h.budget
-	if m.kind == droppedSync {
-		left *= syncBudgetFactor
-	}
+	left := h.budget(m)
 	for _, control := range reaching {
 		if left <= 0 {
 			break
