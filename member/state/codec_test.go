@@ -424,6 +424,23 @@ func TestCheckBody(t *testing.T) {
 	}
 }
 
+// Every member must agree on the limits, or a committed login would stop the members with a lower limit.
+func TestLoginLimits(t *testing.T) {
+	longest := LoginRequest{User: strings.Repeat("u", auth.NameBytesMax), Prefix: strings.Repeat("p", 64)}
+	for _, c := range []struct {
+		login LoginRequest
+		want  error
+	}{
+		{longest, nil},
+		{LoginRequest{User: longest.User + "u", Prefix: "p"}, ErrInvalidBody},
+		{LoginRequest{User: "u", Prefix: longest.Prefix + "p"}, ErrInvalidBody},
+	} {
+		if _, err := EncodeBody(&c.login); !errors.Is(err, c.want) {
+			t.Errorf("a %d-byte name and a %d-byte prefix: %v, want %v", len(c.login.User), len(c.login.Prefix), err, c.want)
+		}
+	}
+}
+
 func FuzzDecodeBody(f *testing.F) {
 	for _, seed := range []string{"0100000161017a", "020101610100", "0301020201610002000104000000", "0402", "050278", "060201", "07010204",
 		"0801012211000000000000", "0901000000000000000161010175"} {

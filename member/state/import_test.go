@@ -34,3 +34,18 @@ func TestImportRefusesAKeyWithoutItsLease(t *testing.T) {
 		t.Errorf("got %v, want ErrBadImport", err)
 	}
 }
+
+// The Loader would refuse the new cluster's first snapshot, or a lease would silently replace another.
+func TestImportRefusesInvalidLeases(t *testing.T) {
+	for name, leases := range map[string][]Lease{
+		"ID 0":                 {{TTL: 60}},
+		"a TTL over the limit": {{ID: 7, TTL: LeaseTTLMax + 1}},
+		"an ID twice":          {{ID: 7, TTL: 60}, {ID: 7, TTL: 5}},
+	} {
+		in := newFixture(t).Content()
+		in.Leases = leases
+		if _, err := in.Begin(1, 1, nil); !errors.Is(err, ErrBadImport) {
+			t.Errorf("%s: got %v, want ErrBadImport", name, err)
+		}
+	}
+}

@@ -474,6 +474,11 @@ func TestLoaderRefuses(t *testing.T) {
 		if err := try(twice); err == nil {
 			t.Errorf("record %d (%s %x) twice: accepted", i, r.section, r.record)
 		}
+		extended := slices.Clone(records)
+		extended[i].record = append(slices.Clone(r.record), 0x80) // the start of a varint
+		if err := try(extended); err == nil {
+			t.Errorf("record %d (%s %x) extended: accepted", i, r.section, r.record)
+		}
 		for at := range r.record {
 			damaged := slices.Clone(records)
 			damaged[i].record = slices.Clone(r.record)
