@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/disktest"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -147,5 +148,63 @@ func TestOpenReportsSettingsThatRaftRefuses(t *testing.T) {
 	cfg.PeerClosedTick = -1
 	if _, err := Open(cfg); err == nil || !strings.Contains(err.Error(), "PeerClosedTick") {
 		t.Errorf("got %v, want an error that names the setting", err)
+	}
+}
+
+// An idle member doesn't wait for its next write to learn that a background job has failed.
+func TestFailedJobEndsAnIdleMember(t *testing.T) {
+	m := newCluster(t, 1, nil).leader()
+	m.fs.SetInjector(disk.FailOn(disk.OpSync, "super", 1, 1, disk.ErrIO))
+	m.r.Log.wal.SetPeers([]raft.HighWaterMark{{ID: 2, Boot: 1}}) // schedules a write of the superblock
+	m.queue = append(m.queue, resumeGrowingEvent{})              // any event starts the jobs that are due
+	if end := m.endWith(); !errors.Is(end, wal.ErrFailed) || !errors.Is(end, disk.ErrIO) {
+		t.Errorf("the member ends with %v", end)
+	}
+}
+
+// withSnapshot returns a stopped member that has a snapshot of 100 puts, and all entries in the WAL's first segment.
+func withSnapshot(t *testing.T) *member {
+	m := newCluster(t, 1, func(cfg *Config) { cfg.SegmentBytes = 1 << 20 }).leader()
+	for range 100 {
+		m.mustPut("k", strings.Repeat("v", 1000))
+	}
+	a := m.r.Apply
+	last := raft.EntryID{Term: raft.Term(a.state.AppliedTerm()), Index: raft.Index(a.state.AppliedIndex())}
+	if err := writeSnapshot(m.config(), a.state, raft.SnapshotMeta{Last: last, Config: a.config, Stamps: a.stamps}); err != nil {
+		t.Fatal(err)
+	}
+	m.crash()
+	return m
+}
+
+// The member's snapshot covers the corrupt entries. An error during that repair leaves the repair to the next start.
+func TestRepairFromOwnSnapshotSurvivesAnError(t *testing.T) {
+	m := withSnapshot(t)
+	m.overwrite("/data/0000000000000001.wal", 200<<10)
+	damaged := m.fs
+	for n := 1; n <= 4; n++ { // the start, the comparison with the snapshot, the repair and the second start open the file
+		m.fs = damaged.Clone()
+		m.fs.SetInjector(disk.FailOn(disk.OpOpen, "super", n, 1, disk.ErrIO))
+		_, _ = Open(m.config()) // may fail
+		m.crash()
+		m.fs.SetInjector(nil)
+		m.start()
+		if m.get("k") == "" {
+			t.Errorf("opening the superblock fails in call %d: the key is lost", n)
+		}
+	}
+}
+
+// A copy of a peer's snapshot may have replaced the member's last snapshot, so the copy's name must be durable.
+func TestCopiedSnapshotNeedsSyncedName(t *testing.T) {
+	m := newCluster(t, 1, nil).leader()
+	m.crash()
+	m.salvage() // the new cluster's WAL begins after a snapshot
+	if err := MarkCopied(m.fs, "/new", restoredEntry.Index); err != nil {
+		t.Fatal(err)
+	}
+	m.fs.SetInjector(disk.FailOn(disk.OpSyncDir, "/snap", 1, disk.Times, disk.ErrIO))
+	if _, err := Open(m.config()); !errors.Is(err, disk.ErrIO) {
+		t.Errorf("Open returned %v, want the disk's error", err)
 	}
 }

@@ -3,10 +3,12 @@ package replica
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
 )
 
 // outvote gives a member the verdict that its state is wrong.
@@ -31,6 +33,34 @@ func TestOutvotedLeaderAnswersNoLeaseRequest(t *testing.T) {
 		if reply := follower.ask(&Request{Kind: kind, Lease: 7}); reply.Err != nil || reply.TTL < 50 {
 			t.Errorf("a request of kind %v after the verdict: %+v", kind, reply)
 		}
+	}
+}
+
+// A diverged leader's snapshot would copy the wrong state to a follower, even if the leader can't transfer leadership.
+func TestOutvotedLeaderSendsNoSnapshot(t *testing.T) {
+	c := newCluster(t, 3, func(cfg *Config) {
+		cfg.SnapshotLogBytesMin = 32 << 10
+		cfg.CatchUpEntries = 10
+		cfg.TailEntriesMax = 10
+	})
+	leader, behind := c.leader(), c.follower()
+	behind.crash()
+	for leader.r.Core.node.FirstIndex() < 20 {
+		leader.mustPut("k", strings.Repeat("v", 3000))
+	}
+	c.deliver = func(_, _ raft.NodeID, f transport.Frame) int {
+		if m, err := transport.DecodeMessage(f.Payload); f.Kind == transport.KindRaft && err == nil && m.Type == raft.TimeoutNow {
+			return 0
+		}
+		return 1
+	}
+	var senders []raft.NodeID
+	c.slow = func(m *member, _ SnapshotOrder) { senders = append(senders, m.id) }
+	leader.outvote()
+	behind.start()
+	c.tick(100)
+	if len(senders) == 0 || slices.Contains(senders, leader.id) {
+		t.Errorf("member %d has diverged; snapshots come from %v, want only the next leader's", leader.id, senders)
 	}
 }
 

@@ -92,6 +92,29 @@ func TestForwardTruncated(t *testing.T) {
 	}
 }
 
+// A cut must not turn a lease's TTL into 0.
+func TestAnswersTruncated(t *testing.T) {
+	payload := payloadOf(t, appendReplies(4, []forwardReply{{code: replyOK, seq: 1, ttl: 300, granted: 600}}), transport.KindForwardReply)
+	for n := range payload {
+		if _, err := decodeReplies(payload[:n]); err == nil {
+			t.Errorf("accepted a payload cut at %d of %d", n, len(payload))
+		}
+	}
+}
+
+// A driver sees the Raft message in a peer's frame, and no message in other events.
+func TestMessageOf(t *testing.T) {
+	sent := raft.Message{Type: raft.Heartbeat, From: 2, To: 1, Incarnation: 9, Term: 3, Round: 1}
+	payload := payloadOf(t, transport.AppendMessageFrame(nil, &sent), transport.KindRaft)
+	ev, err := DecodeFrame(2, transport.Frame{Kind: transport.KindRaft, Payload: payload})
+	if got := MessageOf(ev); err != nil || got == nil || got.Type != sent.Type || got.Term != sent.Term {
+		t.Errorf("the frame has %+v, %v; want %+v", got, err, sent)
+	}
+	if got := MessageOf(TickEvent{}); got != nil {
+		t.Errorf("a tick has %+v", got)
+	}
+}
+
 // DecodeFrame refuses all that would stop a member later on.
 func TestDecodeFrameRefuses(t *testing.T) {
 	forward := func(seq uint64, body []byte) []byte {

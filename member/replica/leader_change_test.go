@@ -82,6 +82,30 @@ func TestTransferSucceedsOnlyIfTargetLeads(t *testing.T) {
 	}
 }
 
+func TestTransferToTheLeaderSucceeds(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	leader := c.leader()
+	if r := leader.ask(&Request{Kind: TransferLeader, Member: leader.id}); r.Err != nil || c.leader() != leader {
+		t.Errorf("error %v; member %d leads, want %d", r.Err, c.leader().id, leader.id)
+	}
+}
+
+// A timeout would tell the client to try again, although the transfer can never succeed.
+func TestTransferToNonVoterIsRefused(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	leader := c.leader()
+	learner := c.join()
+	add := MemberChange{Op: AddMember, ID: learner.id, URLs: []string{"http://new"}, Learner: true, LearnersMax: 1}
+	if r := leader.ask(changeMember(add)); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+	for name, target := range map[string]raft.NodeID{"a learner": learner.id, "an unknown member": 9} {
+		if r := leader.ask(&Request{Kind: TransferLeader, Member: target}); r.Err != raft.ErrBadTransferee {
+			t.Errorf("transfer to %s: %v, want %v", name, r.Err, raft.ErrBadTransferee)
+		}
+	}
+}
+
 // A leader appends its own client's write, and is deposed. The write is applied once, whether or not the next leader has
 // the entry.
 func TestDeposedLeaderResendsItsWrites(t *testing.T) {

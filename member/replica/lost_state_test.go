@@ -58,6 +58,9 @@ func TestOldDiskIsFound(t *testing.T) {
 				t.Errorf("it says %s", text)
 			}
 			cl.leader().mustPut("k", "3")
+			if foretold := mustCheck(t, m.fs).Start; !errors.Is(foretold, ErrStateLost) {
+				t.Errorf("Check foretells %v for a second start", foretold)
+			}
 			if _, err := Open(m.config()); !errors.Is(err, ErrStateLost) {
 				t.Errorf("a second start: %v", err)
 			}

@@ -157,6 +157,24 @@ func TestMemberChangesWaitForEachOther(t *testing.T) {
 	}
 }
 
+// A joint configuration still lists the member that it removes. The next change is judged by the final configuration, in
+// which that member's URL is free.
+func TestChangeIsJudgedAfterJointConfiguration(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	leader, gone := c.leader(), c.follower()
+	successor := MemberChange{Op: AddMember, ID: c.join().id, URLs: []string{fmt.Sprintf("http://n%d", gone.id)}}
+	c.cutOff(leader) // the joint configuration can't commit yet
+	removal := leader.begin(removeMember(gone))
+	addition := leader.begin(changeMember(successor))
+	c.deliver = nil
+	if r := c.await(removal); r.Err != nil {
+		t.Errorf("the removal: %v", r.Err)
+	}
+	if r := c.await(addition); r.Err != nil {
+		t.Errorf("the addition: %v", r.Err)
+	}
+}
+
 func strictReconfig(cfg *Config) { cfg.StrictReconfig = true }
 
 func removeMember(m *member) *Request { return changeMember(MemberChange{Op: RemoveMember, ID: m.id}) }

@@ -12,4 +12,8 @@ func TestSnapshotWithoutMembersIsNotFatal(t *testing.T) {
 	if err := r.Log.compact(compactEvent{Meta: meta, Oldest: meta, First: 2}, new(Output)); err != nil {
 		t.Error(err)
 	}
+	r.Log.reclaiming = new(reclamation)
+	if err := r.Log.release(meta, new(Output)); err != nil {
+		t.Errorf("on a full disk: %v", err)
+	}
 }

@@ -16,7 +16,8 @@ func FuzzPending(f *testing.F) { fuzz.Model(f, pendingModel) }
 func pendingModel(t *rapid.T) {
 	p := newPending()
 	model := map[uint64]*Request{}
-	seq, now := uint64(0), uint64(0)
+	const first = 2 * pendingSlotsFirst
+	seq, now := uint64(first), uint64(0)
 	t.Repeat(map[string]func(*rapid.T){
 		"add": func(t *rapid.T) {
 			seq += uint64(rapid.IntRange(1, 3).Draw(t, "gap"))
@@ -25,7 +26,9 @@ func pendingModel(t *rapid.T) {
 			model[seq] = r
 		},
 		"take": func(t *rapid.T) {
-			s := rapid.Uint64Range(0, seq+2).Draw(t, "seq")
+			// A number from another lap of the ring shares its slot with a waiting request.
+			laps := rapid.Uint64Range(0, 2).Draw(t, "laps")
+			s := rapid.Uint64Range(first-1, seq+2).Draw(t, "seq") - pendingSlotsFirst + laps*pendingSlotsFirst
 			if got := p.take(s); got != model[s] {
 				t.Fatalf("take(%d) = %v, want %v", s, got, model[s])
 			}

@@ -50,27 +50,33 @@ func TestThreeMembers(t *testing.T) {
 	c.checkEqual()
 }
 
-// Many requests that come together become one entry.
+// Many requests that come together fill as few entries as the limit on an entry's size allows.
 func TestRequestsShareAnEntry(t *testing.T) {
-	c := newCluster(t, 1, nil)
-	n := c.leader()
-	before := n.r.Apply.state.AppliedIndex()
-	var rs []*Request
-	answered := 0
-	for i := range 100 {
-		r := write(&mvcc.PutRequest{Key: fmt.Appendf(nil, "k%d", i), Value: []byte("v")})
-		r.Done = func(r Reply) {
-			if r.Err != nil || r.Result.Err != nil {
-				t.Errorf("%v %v", r.Err, r.Result)
-			}
-			answered++
-		}
-		rs = append(rs, r)
+	request := func(i int) *Request {
+		return write(&mvcc.PutRequest{Key: fmt.Appendf(nil, "k%02d", i), Value: []byte("v")})
 	}
-	n.queue = append(n.queue, SubmitEvent{Requests: rs})
-	c.settle()
-	if answered != 100 || n.r.Apply.state.AppliedIndex() != before+1 {
-		t.Errorf("%d answered in %d entries", answered, n.r.Apply.state.AppliedIndex()-before)
+	size := len(request(0).Body)
+	for bytesMax, want := range map[int]uint64{1 << 20: 1, 10 * size: 10, 1: 100} {
+		c := newCluster(t, 1, func(cfg *Config) { cfg.BatchBytesMax = bytesMax })
+		n := c.leader()
+		before := n.r.Apply.state.AppliedIndex()
+		var rs []*Request
+		answered := 0
+		for i := range 100 {
+			r := request(i)
+			r.Done = func(r Reply) {
+				if r.Err != nil || r.Result.Err != nil {
+					t.Errorf("%v %v", r.Err, r.Result)
+				}
+				answered++
+			}
+			rs = append(rs, r)
+		}
+		n.queue = append(n.queue, SubmitEvent{Requests: rs})
+		c.settle()
+		if entries := n.r.Apply.state.AppliedIndex() - before; answered != 100 || entries != want {
+			t.Errorf("at most %d bytes: %d answered in %d entries, want %d entries", bytesMax, answered, entries, want)
+		}
 	}
 }
 

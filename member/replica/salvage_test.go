@@ -1,12 +1,16 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/member/state"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // salvage begins a new cluster with what a member's disk has, and returns what that was.
@@ -121,5 +125,60 @@ func (m *member) disown() {
 	m.crash()
 	if _, err := Open(m.config()); !MustRejoin(err) {
 		m.c.t.Fatalf("it opens: %v", err)
+	}
+}
+
+// An empty store must not pass for the member's data.
+func TestSalvageNeedsTheSnapshotOfACompactedWAL(t *testing.T) {
+	m := newCluster(t, 1, nil).leader()
+	m.mustPut("k", "v")
+	m.crash()
+	m.salvage() // the new cluster's WAL begins after a snapshot
+	m.delete("/new/snap/" + snapshot.FileName(restoredEntry))
+	if _, err := Salvage(m.fs, "/new", "/new"); !errors.Is(err, errNoSnapshot) {
+		t.Errorf("got %v, want %v", err, errNoSnapshot)
+	}
+}
+
+// The new cluster doesn't wait for a member that the old cluster was removing.
+func TestSalvageCompletesARemoval(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	m, gone := c.leader(), c.follower()
+	c.cutOff(m) // the log ends with the joint configuration
+	m.begin(removeMember(gone))
+	c.crashAll()
+	m.salvage()
+	m.start()
+	config := m.r.Core.Raft().Status().Config.Config
+	if _, listed := config.Find(gone.id); listed || len(config.Members) != 2 {
+		t.Errorf("member %d was leaving, and the new cluster has %+v", gone.id, config.Members)
+	}
+}
+
+// An intact entry of an unknown format may hold writes. Neither a member nor a salvage may skip that entry.
+func TestEntryOfUnknownFormatIsNotSkipped(t *testing.T) {
+	m := newCluster(t, 1, nil).leader()
+	m.crash()
+	cfg := m.config()
+	log, rec, err := wal.Open(walOptions(&cfg))
+	if err != nil {
+		t.Fatal(err)
+	}
+	e := raft.Entry{Index: rec.Last + 1, Term: rec.HardState.Term, Type: raft.EntryCommand, Data: []byte{0x7f, 0}}
+	e.CRC = raft.EntryCRC(e)
+	if err := errors.Join(log.Append(&raft.Persist{HardState: rec.HardState, Entries: []raft.Entry{e}, MustSync: true}), log.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Salvage(m.fs, "/data", "/data"); !errors.Is(err, state.ErrUnknownFormat) {
+		t.Errorf("Salvage returned %v", err)
+	}
+	m.start()
+	var end error
+	for tick := 0; tick < 100 && end == nil; tick++ {
+		m.queue = append(m.queue, TickEvent{To: ToCore}, TickEvent{To: ToLog}, TickEvent{To: ToApply})
+		end = m.endWith()
+	}
+	if !errors.Is(end, state.ErrUnknownFormat) {
+		t.Errorf("the member ends with %v", end)
 	}
 }
