@@ -2,11 +2,14 @@ package recovery
 
 import (
 	"errors"
+	"fmt"
+	"math"
 	"path"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/disk/disktest"
+	"github.com/holdfast-db/holdfast/internal/disk/failcall"
 	"github.com/holdfast-db/holdfast/member/internal/asidedir"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
@@ -15,12 +18,13 @@ import (
 
 var someSnapshot = raft.EntryID{Index: 7, Term: 2}
 
-// crowdedDisk has a member's data in /d, with prepared data, data that was set aside, and a note.
+// crowdedDisk has a member's data in /d, with prepared data, data that was set aside, and notes.
 func crowdedDisk(t *testing.T) *disk.Mem {
 	fs := disk.NewMem()
 	writeFiles(t, fs, "/d", "old", "snap/1.snap", "super", "0000000000000001.wal")
 	writeFiles(t, fs, "/d", "odd", asidedir.Name+"/1/super", replacedDir+"/1/super", path.Join(incomingDir, snapshot.FileName(someSnapshot)))
 	writeFiles(t, fs, "/d", `{"accepted":true}`, readmissionFile)
+	writeFiles(t, fs, "/d", "{}", "start-3.json")
 	writeFiles(t, fs, Prepared("/d"), "new", "snap/1.snap", "super")
 	return fs
 }
@@ -73,6 +77,71 @@ func TestPrepareOverlooksNoData(t *testing.T) {
 		}
 		return empty && err == nil, nil // without a fault, the snapshots cause a refusal
 	})
+}
+
+// A readmitted member that has moved its data aside has no WAL, but belongs to a cluster and needs no discovery.
+func TestReadmittedMemberIsNotNew(t *testing.T) {
+	fs := disk.NewMem()
+	writeFiles(t, fs, "/d", `{"accepted":true}`, readmissionFile)
+	if empty, err := Prepare(fs, "/d", "/d"); empty || err != nil {
+		t.Errorf("empty: %t, error %v", empty, err)
+	}
+}
+
+func TestValueWithoutJSONReplacesNoNote(t *testing.T) {
+	fs := disk.NewMem()
+	writeFiles(t, fs, "/d", "1.5", "note")
+	err := SaveNote(fs, "/d/note", math.NaN())
+	if text := fileContent(fs, "/d/note"); err == nil || string(text) != "1.5" {
+		t.Errorf("the note is %q, and SaveNote returned %v", text, err)
+	}
+}
+
+// A start reports the disk's error, or opens the same member as without that error.
+func TestStartReportsEveryDiskError(t *testing.T) {
+	intact := committed(foundedLog(7)).store(t, 1)
+	interrupted := intact.Clone()
+	if err := moveData(interrupted, "/data", Prepared("/data")); err != nil {
+		t.Fatal(err)
+	}
+	writeFiles(t, interrupted, "/data", `{"number":1,"moved":true}`, replacementFile)
+	host := newRepairHost(t, nil)
+	t.Run("intact", func(t *testing.T) { failEachCallOfStart(t, intact, host.start) })
+	t.Run("interrupted replacement", func(t *testing.T) { failEachCallOfStart(t, interrupted, host.start) })
+}
+
+// failEachCallOfStart repeats a start with an I/O error in each call of the disk. Unlike disktest.FailEach, it accepts
+// other writes after a failed read, because the start may open the WAL again.
+func failEachCallOfStart(t *testing.T, stored *disk.Mem, start func(disk.FS) (*Started, error)) {
+	open := func(fs *disk.Mem) (member string, err error) {
+		started, err := start(fs)
+		if err != nil {
+			return "", err
+		}
+		status := started.Replica.Core.Status()
+		return fmt.Sprintf("member %v with %d entries, rejoined: %t", status.ID, status.Last, started.Rejoined), started.Replica.Close()
+	}
+	want, err := open(stored.Clone())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n, calls := 1, 0; calls >= n-1; n++ {
+		fs := stored.Clone()
+		var failed disk.Op
+		calls = 0
+		fs.SetInjector(func(op disk.Op) (fault disk.Fault) {
+			calls++
+			if calls == n {
+				failed = op
+				fault.Err = disk.ErrIO
+			}
+			return fault
+		})
+		got, err := open(fs)
+		if !failcall.Injected(err) && (err != nil || got != want || calls >= n && failed.Kind.Changes()) {
+			t.Errorf("call %d (%v %s) fails: %s, error %v; want the disk's error", n, failed.Kind, failed.Name, got, err)
+		}
+	}
 }
 
 func TestReplaceWithoutNewDataAwaitsARejoin(t *testing.T) {

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/disktest"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
@@ -145,6 +147,19 @@ func TestDiskWithAnEntryIgnoresAnotherList(t *testing.T) {
 	}
 }
 
+// A file that can't be read may hold data, or belong to the cluster that the flags describe.
+func TestReadErrorDropsNoData(t *testing.T) {
+	waiting := disk.NewMem()
+	if _, err := startFounder(t, founderConfig(waiting, 3)); err != nil {
+		t.Fatal(err)
+	}
+	disktest.FailEach(t, waiting, func(fs disk.FS) (any, error) { return DropUnfounded(fs, "/data", "/data", 0xc3) })
+
+	withSnapshot := waiting.Clone()
+	writeFiles(t, withSnapshot, "/data/snap", "old", snapshot.FileName(someSnapshot))
+	disktest.FailEach(t, withSnapshot, func(fs disk.FS) (any, error) { return DropUnfounded(fs, "/data", "/data", 0xc2) })
+}
+
 // The first entry may name this disk, so the disk must outlive a restart.
 func TestWaitingFounderKeepsItsDisk(t *testing.T) {
 	fs := disk.NewMem()
@@ -194,11 +209,16 @@ func TestFounderTakesPartAfterItsDataIsSetAside(t *testing.T) {
 		}
 		return fs
 	}
+	overtaken := founder(1)
+	if err := SaveNote(overtaken, "/data/"+supersededFile, superseded{Peers: []string{"http://n2"}}); err != nil {
+		t.Fatal(err)
+	}
 	for name, c := range map[string]struct {
 		fs   disk.FS
 		want error
 	}{
 		"started alone":             {founder(1), nil},
+		"alone, but superseded":     {overtaken, errStillWaiting},
 		"awaits the other founders": {founder(3), nil},
 		"has shared data":           {committed(foundedLog(7)).store(t, 1), errStillWaiting},
 	} {

@@ -53,3 +53,18 @@ func TestRemovalIsAdvisedOnlyWithoutRejoin(t *testing.T) {
 		}
 	}
 }
+
+// unresolvingHost resolves no host name.
+type unresolvingHost struct{ fakeHost }
+
+func (*unresolvingHost) SameURLs(a, b []string) (bool, error) { return false, ErrUnresolved }
+
+// A stopped member's name may not resolve, which must not keep another member from joining.
+func TestJoinResolvesNoEqualURLs(t *testing.T) {
+	set := Settings{Name: "b", URLs: []string{"http://b:1"}, Listed: map[string][]string{"a": {"http://a:1"}, "b": {"http://b:1"}}}
+	s := newStarter(&unresolvingHost{}, set, replica.Config{})
+	err := s.joinListed(7, []ListedMember{{ID: 1, PeerURLs: []string{"http://a:1"}}, {ID: 2, PeerURLs: set.URLs}})
+	if err != nil || s.cfg.Member != 2 {
+		t.Errorf("joins as %d: %v", s.cfg.Member, err)
+	}
+}

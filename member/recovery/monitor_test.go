@@ -2,9 +2,11 @@ package recovery
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/member/replica"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
@@ -13,7 +15,13 @@ import (
 // running starts member 1 on a committed log, without peers.
 func running(t *testing.T, log testLog) (*Monitor, Self) {
 	t.Helper()
-	started, err := newRepairHost(t, nil).start(committed(log).store(t, 1))
+	return runningOn(t, committed(log).store(t, 1), 1)
+}
+
+// runningOn starts a member on a disk, without peers.
+func runningOn(t *testing.T, fs disk.FS, id raft.NodeID) (*Monitor, Self) {
+	t.Helper()
+	started, err := Start(newRepairHost(t, nil), Settings{URLs: []string{fmt.Sprint("http://n", id)}}, repairConfig(fs, id))
 	if err != nil {
 		t.Fatal(err)
 	}

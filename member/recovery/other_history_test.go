@@ -197,7 +197,9 @@ func TestRepairTakesNothingFromAnotherHistory(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			checkOwnData(t, newRepairHost(t, []storedMember{c.peer}), c.own)
+			host := newRepairHost(t, []storedMember{c.peer})
+			t.Run("the peer waits", func(t *testing.T) { checkOwnData(t, host, c.own) })
+			t.Run("the peer runs", func(t *testing.T) { checkOwnData(t, runningHost{host}, c.own) })
 		})
 	}
 }
@@ -225,6 +227,29 @@ func TestUnrequestedEntriesReplaceNothing(t *testing.T) {
 	checkOwnData(t, generousHost{newRepairHost(t, []storedMember{peer})}, own)
 }
 
+// repetitiveHost has peers that ignore the start of the requested range.
+type repetitiveHost struct {
+	*repairHost
+	t        *testing.T
+	requests int
+}
+
+func (h *repetitiveHost) Entries(url string, wanted wal.Wanted) ([]raft.Entry, error) {
+	h.requests++
+	if h.requests > 100 {
+		h.t.Fatalf("the member keeps requesting entries %d to %d", wanted.First, wanted.Last)
+	}
+	wanted.First = 1
+	return h.repairHost.Entries(url, wanted)
+}
+
+// A repair that never ended would keep the member from asking its other peers, and from rejoining.
+func TestRepairGivesUpOnRepeatedEntries(t *testing.T) {
+	log := foundedLog(0xa).puts("both", 30)
+	own := committed(log).committedTo(15).withBadEntry(28)
+	checkOwnData(t, &repetitiveHost{repairHost: newRepairHost(t, []storedMember{committed(log)}), t: t}, own)
+}
+
 // The peer has a quorum and would readmit the member, which would then give up writes that the peer's cluster lacks.
 func TestRejoinAbandonsNoOtherHistory(t *testing.T) {
 	old := boundLog(0xa, raft.Lineage{}).puts("both", 20)
@@ -244,6 +269,11 @@ func TestRejoinAbandonsNoOtherHistory(t *testing.T) {
 			"the peer has committed an earlier term at a later index",
 			committed(old.term(2, 0, 21).puts("ours", 25)).withBadSnapshot(20),
 			committed(old.puts("theirs", 30)).compactedTo(30),
+		},
+		{
+			"only the superblock still has the member's configuration",
+			committed(old.puts("ours", 30)).withBadEntry(1),
+			committed(boundLog(0xb, raft.Lineage{}).puts("theirs", 30)),
 		},
 		{
 			"the peer is still joining a twin",

@@ -43,6 +43,15 @@ func boundConfig(disks uint64, lineage raft.Lineage) raft.Configuration {
 	return config
 }
 
+// unboundConfig lists three members, but none of their disks.
+func unboundConfig(lineage raft.Lineage) raft.Configuration {
+	config := boundConfig(0, lineage)
+	for i := range config.Members {
+		config.Members[i].Incarnation = 0
+	}
+	return config
+}
+
 func configEntry(term raft.Term, config raft.Configuration) raft.Entry {
 	return raft.Entry{Term: term, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, config)}
 }
@@ -214,6 +223,19 @@ func (h *repairHost) Survey(urls []string) (responses []Response) {
 			response = Response{Roster: Roster{Cluster: peer.cluster, History: peer.history}, Err: ErrHasData}
 		}
 		responses = append(responses, response)
+	}
+	return responses
+}
+
+// runningHost has peers that run, but have no quorum.
+type runningHost struct{ *repairHost }
+
+func (h runningHost) Survey(urls []string) []Response {
+	responses := h.repairHost.Survey(urls)
+	for i := range responses {
+		if responses[i].Err == ErrHasData {
+			responses[i].Err = nil
+		}
 	}
 	return responses
 }

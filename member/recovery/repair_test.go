@@ -42,7 +42,9 @@ func repairCases() []repairCase {
 	both.badEntries = []raft.Index{29}
 	old, twin := boundLog(0xa, raft.Lineage{}), boundLog(0xb, raft.Lineage{})
 	upgraded := storedMember{log: old[:6], start: 4, hard: raft.HardState{Term: 1, Commit: 6}}
+	noIDs := committed(testLog{}.add(configEntry(1, unboundConfig(raft.Lineage{})), 10))
 	return []repairCase{
+		{"data without a lineage or disk IDs", noIDs.withBadEntry(5), peer(noIDs.log, 0), 10, noIDs.hard},
 		{"data without a lineage", upgraded, peer(old, 5, 5), 6, upgraded.hard},
 		{"a snapshot with the damaged file's name", noSnapshot, peer(trunk, 20, 20), 30, voted},
 		{"a snapshot inside the WAL", noSnapshot, peer(trunk, 27, 27), 30, raft.HardState{Term: 2, Vote: 2, Commit: 27}},
@@ -57,6 +59,7 @@ func repairCases() []repairCase {
 		{"the first entry of a term", badEntry(11), peer(trunk, 0), 30, voted},
 		{"the first entry of a term, and the last entry", badEntry(11, 30), peer(trunk, 0), 30, voted},
 		{"the first entry of a term, which the peer has compacted", badEntry(11), peer(trunk, 20, 20), 30, voted},
+		{"an entry between the member's snapshot and the peer's", badEntry(15).compactedTo(8), peer(trunk, 20, 20), 30, voted},
 		{"an uncommitted entry", badEntry(29), peer(trunk[:26].term(3, 0xa3, 27), 0), 27, raft.HardState{Term: 3, Commit: 27}},
 		{"an uncommitted entry right after the peer's snapshot", badEntry(29), peer(trunk[:26].term(3, 0xa3, 27), 26, 26), 27, raft.HardState{Term: 3, Commit: 27}},
 		{"an uncommitted entry and no snapshot", both, peer(trunk[:26].term(3, 0xa3, 40), 5, 5), 30, raft.HardState{Term: 3, Commit: 30}},
@@ -138,6 +141,9 @@ func (c repairCase) checkRepair(host *repairHost, fs, damaged *disk.Mem) error {
 		if !kept(1) && !kept(2) {
 			return fmt.Errorf("%s was not set aside", name)
 		}
+	}
+	if len(c.own.badSnapshots) == 0 && hasSetAside(fs) {
+		return errors.New("an intact file was set aside")
 	}
 	return started.Replica.Close()
 }

@@ -107,6 +107,10 @@ func TestSoleMemberBlamesTheDisk(t *testing.T) {
 			}
 		}
 	}
+	_, err := newRepairHost(t, nil).start(own.withBadSnapshot(5).store(t, 1))
+	if err == nil || errors.Is(err, ErrReadFailed) {
+		t.Errorf("no retry helps against a damaged snapshot, but Start returned %v", err)
+	}
 }
 
 // Release 916dbc68 wrote the note whenever another cluster listed the member's address.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -173,6 +174,9 @@ func TestUnreadableNewWALReplacesNoOldFile(t *testing.T) {
 			afterEachFailure(t, begin, func(fs disk.FS, failed string) {
 				if kept := strings.Count(contents(t, fs, aside), "=old"); kept != len(c.old) {
 					t.Fatalf("%s fails: %d of %d old files are left", failed, kept, len(c.old))
+				}
+				if dirs, _ := fs.List(path.Dir(aside)); slices.Min(dirs) != path.Base(aside) {
+					t.Fatalf("%s fails: the oldest data isn't the first of the directories %v", failed, dirs)
 				}
 			})
 		})

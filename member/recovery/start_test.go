@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"errors"
 	"path"
 	"testing"
@@ -71,6 +72,19 @@ func TestRepairContinuesAfterPartialMove(t *testing.T) {
 	}
 	if kept, _ := fs.List("/data/set-aside/1/snap"); len(kept) != 1 {
 		t.Errorf("set aside %v, want the damaged snapshot", kept)
+	}
+}
+
+// The peer's snapshot has the name of the damaged snapshot, which may be the last copy of some writes.
+func TestFailedMoveKeepsTheDamagedSnapshot(t *testing.T) {
+	peer := committed(foundedLog(7)).compactedTo(8)
+	own := peer.withBadSnapshot(8)
+	fs, name := own.store(t, 1), "/data/"+own.damagedFiles()[0]
+	before := fileContent(fs, name)
+	fs.SetInjector(disk.FailOn(disk.OpRename, name, 1, 1, disk.ErrIO))
+	_, err := newRepairHost(t, []storedMember{peer}).start(fs)
+	if kept := bytes.Equal(fileContent(fs, name), before); !kept || !errors.Is(err, disk.ErrIO) {
+		t.Errorf("the file is kept: %t; Start returned %v", kept, err)
 	}
 }
 
@@ -147,15 +161,20 @@ func TestTransientReadErrorNeedsNoPeers(t *testing.T) {
 
 // The member's identity is in the superblock, so a second attempt must begin there.
 func TestTransientSuperblockErrorKeepsIdentity(t *testing.T) {
-	fs := committed(foundedLog(7)).store(t, 1)
-	fs.SetInjector(disk.FailOn(disk.OpRead, "super", 1, 12, disk.ErrIO)) // LastKnown, Identify and Open
-	cfg := repairConfig(fs, 1)
-	cfg.Cluster++ // the flags describe only the first start
-	started, err := Start(newRepairHost(t, nil), Settings{URLs: []string{"http://n1"}, Others: []string{"http://n2"}}, cfg)
-	if err != nil {
-		t.Fatal(err)
+	stored := committed(foundedLog(7)).store(t, 1)
+	for failures := 1; failures <= 16; failures++ {
+		fs := stored.Clone()
+		fs.SetInjector(disk.FailOn(disk.OpRead, "super", 1, failures, disk.ErrIO))
+		cfg := repairConfig(fs, 1)
+		cfg.Cluster++ // the flags describe only the first start
+		started, err := Start(newRepairHost(t, nil), Settings{URLs: []string{"http://n1"}, Others: []string{"http://n2"}}, cfg)
+		if err != nil {
+			t.Fatalf("%d reads fail: %v", failures, err)
+		}
+		if err := started.Replica.Close(); err != nil || started.Config.Cluster != repairConfig(fs, 1).Cluster {
+			t.Errorf("%d reads fail: cluster ID %x, error %v", failures, started.Config.Cluster, err)
+		}
 	}
-	defer started.Replica.Close()
 }
 
 // A superseded sole voter must not serve, however many reads of its superblock fail.
@@ -170,10 +189,14 @@ func TestSuperblockErrorKeepsSupersededMemberStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	for failures := 1; failures <= 16; failures++ {
-		fs := stored.Clone()
-		fs.SetInjector(disk.FailOn(disk.OpRead, "super", 1, failures, disk.ErrIO))
-		if _, err := newRepairHost(t, nil).start(fs); err == nil {
-			t.Errorf("the member starts after %d failed reads", failures)
+		for _, cluster := range []uint64{id.Cluster, id.Cluster + 1} { // the flags may give another ID than the disk
+			fs := stored.Clone()
+			fs.SetInjector(disk.FailOn(disk.OpRead, "super", 1, failures, disk.ErrIO))
+			cfg := repairConfig(fs, 1)
+			cfg.Cluster = cluster
+			if _, err := Start(newRepairHost(t, nil), Settings{URLs: []string{"http://n1"}}, cfg); err == nil {
+				t.Errorf("the member starts after %d failed reads, with the flags of cluster %x", failures, cluster)
+			}
 		}
 	}
 }

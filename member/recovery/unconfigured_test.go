@@ -37,6 +37,12 @@ func TestQuorumDecidesOnDiskOfUnconfiguredMember(t *testing.T) {
 		if a := m.Tick(self); !slices.Equal(a.Ask, []string{"http://n2"}) || len(a.Events) > 0 || a.Exit != nil {
 			t.Errorf("%s: after the handshake: %+v", name, a)
 		}
+		self.Now += silentPause
+		led := self
+		led.Raft.Leader = 3
+		if ask := m.Tick(led).Ask; len(ask) > 0 {
+			t.Errorf("%s: a leader has accepted the disk, but the member asks %v", name, ask)
+		}
 		exit := m.Confirmed(self, "http://n2", tt.roster)
 		rejoins := slices.Contains(m.Tick(self).Events, replica.Event(replica.OtherDiskEvent{}))
 		if rejoins != tt.rejoins || !errors.Is(exit, tt.exit) {
