@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -77,8 +78,9 @@ func (c *campaign) testDrivers() error {
 }
 
 func (c *campaign) test(pkg string, mutants []*result, verdictOf func(*result) *verdict) error {
-	if len(mutants) == 0 {
-		return nil
+	testFiles, err := filepath.Glob(pkg + "/*_test.go")
+	if err != nil || len(testFiles) == 0 || len(mutants) == 0 {
+		return err
 	}
 	fmt.Fprintf(os.Stderr, "compiling the tests of %s for %d mutants\n", pkg, len(mutants))
 	p, err := newTests(c.overlay, pkg, cmp.Or(*tests, "."))
