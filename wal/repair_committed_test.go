@@ -212,3 +212,29 @@ func TestOverruleFillsOneBatch(t *testing.T) {
 		t.Errorf("the log ends at %v, want entry 512", m.r.state.last)
 	}
 }
+
+// The log's newest batch installs a snapshot and changes the membership, and recovery must rewrite that batch. A repair
+// then installs a later snapshot, which is the only remaining record of the change.
+func TestInstallAfterUnprovenReset(t *testing.T) {
+	fs, o, l := emptyLog(t, 8)
+	hard := raft.HardState{Term: 1, Commit: 5}
+	must(t, l.Append(&raft.Persist{HardState: raft.HardState{Term: 1}, MustSync: true}))
+	first := raft.SnapshotMeta{Last: raft.EntryID{Index: 5, Term: 1}, Config: testInitial().Config}
+	change := configAt(6, 1, testConfig(4))
+	must(t, l.Append(&raft.Persist{HardState: hard, Reset: &first, Entries: []raft.Entry{change, entry(7, 1, 50)}, MustSync: true}))
+	fs.Kill()
+
+	m := must2(OpenRepair(o))(t)
+	defer m.Close()
+	later := raft.SnapshotMeta{Last: change.ID(), Config: raft.ConfigAt{At: change.ID(), Config: testConfig(4)}}
+	if !m.Install(later) {
+		t.Fatal("Install refused the snapshot")
+	}
+	must(t, m.Finish())
+	l, rec := mustOpen(t, o)
+	defer l.Close()
+	if got := rec.Snapshot; got.Last != later.Last || got.Config.At != change.ID() || len(got.Config.Config.Members) != 4 {
+		t.Errorf("the log depends on the snapshot %+v, want %+v", got, later)
+	}
+	wantEntries(t, l, entries(7, 7, 1, 50))
+}

@@ -88,8 +88,10 @@ func (r *replay) noteReset(meta raft.SnapshotMeta) {
 // b.prev.Index+1 to the end of the log.
 func (r *replay) buildOpenBatch() *batch {
 	b := &batch{kind: KindMark, hard: r.state.hard, mustSync: true}
-	if s := &r.state; r.tail.reset == nil && s.prev.Index >= r.tail.from && s.prev == s.snapshot.Last {
-		r.noteReset(s.snapshot) // the batches before r.base lack the snapshot's last entry, so install it
+	if s := &r.state; s.prev.Index >= r.tail.from && s.prev == s.snapshot.Last {
+		// The batches before r.base lack the snapshot's last entry, so install the snapshot. It replaces any older
+		// snapshot that the later batches install, whose configuration may be outdated.
+		r.noteReset(s.snapshot)
 	}
 	// Corrupt entries covered by the snapshot were compacted away, and are not rewritten.
 	from := max(r.tail.from, r.state.first())
