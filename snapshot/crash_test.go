@@ -93,6 +93,25 @@ func TestCrashAfterEachOperationOfWriter(t *testing.T) {
 	}
 }
 
+// A process can die after the rename of a snapshot, and before the sync of the directory. The next process lists that
+// snapshot, and may delete the others. Once Retain has returned, a power loss must leave that snapshot.
+func TestRetainedSnapshotIsDurable(t *testing.T) {
+	fs := withOld(t)
+	d := openDir(t, fs)
+	fs.SetInjector(disk.FailOn(disk.OpSyncDir, "", 1, disk.Times, disk.ErrStopped))
+	if _, err := write(d, testMeta(newLast.Index, newLast.Term), sampleRows(5)); !errors.Is(err, disk.ErrStopped) {
+		t.Fatalf("the write returned %v", err)
+	}
+	fs.Kill()
+	if err := openDir(t, fs).Retain(newLast, newLast); err != nil {
+		t.Fatal(err)
+	}
+	after := fs.Crash(rand.New(rand.NewPCG(1, 2)), disk.CrashOptions{DropAll: true})
+	if list, err := openDir(t, after).List(); err != nil || len(list) != 1 || list[0].Last != newLast {
+		t.Errorf("the power loss left %v, %v; want only %v", list, err, newLast)
+	}
+}
+
 // receive moves the file over in random chunks, from where the receiver is.
 func receive(rng *rand.Rand, r *Receiver, content []byte, upTo int64) error {
 	for r.Offset() < upTo {

@@ -226,6 +226,9 @@ func (d *Dir) Remove(last raft.EntryID) error { return d.remove(snapName(last)) 
 // need not exist. To keep no older snapshot, pass oldest == newest. If there is no snapshot for `newest`,
 // Retain deletes nothing and returns [ErrMissing]. Index 0 is exempt from this check, because it needs no file.
 //
+// If an earlier process wrote the snapshot for `newest`, call SyncDir on the directory first. That process may have ended
+// before the file's name was durable, and a power loss during Retain could then leave no snapshot.
+//
 // Retain also deletes partially received snapshots with an index up to newest.Index. The Receiver of such a
 // snapshot fails, in Finish at the latest.
 func (d *Dir) Retain(oldest, newest raft.EntryID) error {
