@@ -238,3 +238,59 @@ func TestTransientReadErrorHidesNoNewerFormat(t *testing.T) {
 		}
 	}
 }
+
+// A read error can pass. The second reading then finds damage that the Salvage does not have.
+func TestCoveredByIntactLog(t *testing.T) {
+	fs, _, l := emptyLog(t, 8)
+	first := appendAt(t, l, entries(1, 1, 1, 100))
+	appendEntries(t, l, entries(2, 2, 1, 100))
+	must(t, l.Close())
+	s := must2(OpenSalvage(fs, testDir))(t)
+	defer s.Close()
+	fs.SetInjector(unreadable(segmentName(first.Seq), first.Offset(), first.Offset()+blockBytes))
+	if s.Corrupt != nil || s.CoveredBy(raft.EntryID{Index: 2, Term: 1}) {
+		t.Errorf("a snapshot covers the damage of an intact log; Corrupt is %v", s.Corrupt)
+	}
+}
+
+// badSectorFS fails the reads of one sector of the superblock file. As io.ReaderAt allows, a failed read still returns
+// the bytes before that sector.
+type badSectorFS struct {
+	disk.FS
+	at int64
+}
+
+type badSectorFile struct {
+	disk.File
+	at int64
+}
+
+func (fs badSectorFS) Open(name string) (disk.File, error) {
+	f, err := fs.FS.Open(name)
+	if err != nil || name != superPath {
+		return f, err
+	}
+	return badSectorFile{f, fs.at}, nil
+}
+
+func (f badSectorFile) ReadAt(p []byte, off int64) (int, error) {
+	if f.at < off || f.at >= off+int64(len(p)) {
+		return f.File.ReadAt(p, off)
+	}
+	n, err := f.File.ReadAt(p[:f.at-off], off)
+	return n, errors.Join(err, disk.ErrIO)
+}
+
+// A superblock ends with zeros, so its checksum can hold although the last sector was not read. The operator must still
+// learn that the disk is failing.
+func TestUnreadablePaddingOfSuperIsReported(t *testing.T) {
+	fs := closedLog(t)
+	newest, _, _, _, err := loadSuper(fs, testDir)
+	must(t, err)
+	at := int64(newest.version%2) * blockBytes
+	l, rec := mustOpen(t, testOptions(badSectorFS{fs, at + blockBytes - 512}))
+	must(t, l.Close())
+	if len(rec.Damage) != 1 || rec.Damage[0].File != superName || rec.Damage[0].Offset != at {
+		t.Errorf("the damage is %+v, want the block of %s at byte %d", rec.Damage, superName, at)
+	}
+}

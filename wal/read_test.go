@@ -30,10 +30,13 @@ func TestOpenLogNoticesDamage(t *testing.T) {
 	}
 }
 
-// Only the blocks after the first read of a batch can fail one at a time.
+// Only the blocks after the first read of a batch can fail one at a time. The CRC alone can't omit the entry, because a
+// client can choose data that has the CRC of an unfilled buffer. Zeros are the simplest such data.
 func TestIntactOmitsUnreadableEntry(t *testing.T) {
 	fs, _, l := emptyLog(t, 4)
 	all := entries(1, 3, 1, readHeadBytes)
+	clear(all[1].Data)
+	all[1] = seal(all[1])
 	at := appendAt(t, l, all)
 	inSecond := at.Offset() + readHeadBytes*3/2
 	fs.SetInjector(unreadable(segmentName(at.Seq), inSecond, inSecond+1))

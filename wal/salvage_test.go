@@ -94,6 +94,18 @@ func TestSalvageWithoutSuperblock(t *testing.T) {
 	}
 }
 
+// No segment has the number 0, but the first segment's link names that number. Without the superblock, a stray file can
+// make the log start there.
+func TestSalvageWithStraySegmentZero(t *testing.T) {
+	fs := usedDisk(t)
+	must(t, fs.Delete(superPath))
+	stray := must2(fs.Create(segmentPath(0)))(t)
+	must2(stray.WriteAt(must2(fs.Peek(segmentPath(1), 0, blockBytes))(t), 0))(t)
+	must(t, stray.Close())
+	fs.SetInjector(disk.FailOn(disk.OpOpen, segmentName(0), 100, disk.Times, disk.ErrIO)) // ends an endless search
+	must(t, sameEntries(must2(salvagedAfter(fs, raft.EntryID{}))(t), entries(1, 12, 1, 100)))
+}
+
 // The oldest segment begins after entry 4, and then has a reset to entry 2. The superblock and the reset's batch are
 // lost, but the later batches still continue the reset's last entry.
 func TestSalvageAfterLostReset(t *testing.T) {
