@@ -28,9 +28,10 @@ const (
 // authority is the content of ca/, in the layout of "holdfast cert".
 type authority struct {
 	*pki.Authority
-	trusted []*x509.Certificate // several during a rotation
-	list    []byte              // revoked.crl; nil if the list must be signed again
-	revoked []*x509.Certificate // with their serial numbers only
+	trusted []*x509.Certificate     // several during a rotation
+	stored  tlsfiles.RevocationFile // revoked.crl as it was read, which may have other CAs' lists
+	list    []byte                  // revoked.crl as it will be; nil if the CA's list must be signed again
+	revoked []*x509.Certificate     // the entries of the CA's list; only their serial numbers count
 }
 
 // newAuthority uses the name of the CAs of "holdfast cert". Revocations apply to all CAs of one name, and so outlast a rotation.
@@ -60,26 +61,39 @@ func loadAuthority(dir string) (a *authority, err error) {
 
 // loadList refuses a missing list, because a new list would readmit the revoked certificates.
 func (a *authority) loadList(file string) error {
-	revocations, err := tlsfiles.ReadRevocations(file, a.trusted...)
+	stored, err := tlsfiles.ReadRevocations(file, a.trusted...)
 	if err != nil {
 		return err
 	}
-	for _, serial := range revocations.Serials() {
+	a.stored = *stored
+	for _, serial := range stored.Serials(a.Cert) {
 		a.revoked = append(a.revoked, &x509.Certificate{SerialNumber: serial})
 	}
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	list, err := x509.ParseRevocationList(content)
-	if err == nil && slices.ContainsFunc(a.trusted, func(ca *x509.Certificate) bool { return list.CheckSignatureFrom(ca) == nil }) {
-		a.list = content
+	if slices.ContainsFunc(a.trusted, stored.HasListOf) {
+		a.list = stored.Encode()
 	}
 	return nil
 }
 
 func (a *authority) isRevoked(cert *x509.Certificate) bool {
-	return slices.ContainsFunc(a.revoked, func(c *x509.Certificate) bool { return c.SerialNumber.Cmp(cert.SerialNumber) == 0 })
+	return a.stored.Has(cert) || slices.ContainsFunc(a.revoked, func(c *x509.Certificate) bool { return c.SerialNumber.Cmp(cert.SerialNumber) == 0 })
+}
+
+// checkRevocable refuses a certificate that members would accept despite an entry in the CA's list, as during a rotation
+// to a CA with another name.
+func (a *authority) checkRevocable(cert *x509.Certificate) error {
+	trusted := slices.ContainsFunc(a.trusted, func(ca *x509.Certificate) bool { return pki.Issued(ca, cert) })
+	if trusted && cert.Issuer.String() != a.Cert.Subject.String() {
+		return fmt.Errorf("its issuer %q is still trusted, and the list of %q can't revoke that CA's certificates: "+
+			`finish the rotation of the CA (docs/tls.md), or run "holdfast cert" with --revoke and that CA's key, and join that list to ca/revoked.crl`,
+			cert.Issuer, a.Cert.Subject)
+	}
+	return nil
+}
+
+// issuedCopy returns the name of the CA's copy of a certificate.
+func issuedCopy(holder string, cert *x509.Certificate) string {
+	return path.Join("ca/issued", holder, fmt.Sprintf("%x.crt", cert.SerialNumber))
 }
 
 // validIssued returns a holder's certificates that are neither expired nor revoked.
@@ -108,9 +122,15 @@ func (p *plan) validIssued(holder string) (valid []*x509.Certificate, err error)
 func (p *plan) revokeIssued(holder string, lost func(*x509.Certificate) bool) (found bool, err error) {
 	valid, err := p.validIssued(holder)
 	for _, cert := range valid {
-		if lost(cert) {
-			p.ca.revoked, p.ca.list, found = append(p.ca.revoked, cert), nil, true
+		if !lost(cert) {
+			continue
 		}
+		if err := p.ca.checkRevocable(cert); err != nil {
+			return false, fmt.Errorf("cannot revoke %s: %w", p.path(issuedCopy(holder, cert)), err)
+		}
+		p.ca.revoked = append(p.ca.revoked, cert)
+		p.ca.list = nil
+		found = true
 	}
 	return found, err
 }
@@ -140,9 +160,11 @@ func (p *plan) planRevocations(named []string) error {
 		}
 	}
 	if p.ca.list == nil {
-		if p.ca.list, err = p.ca.Revoke(p.ca.revoked, p.now, caLifetime); err != nil {
+		own, err := p.ca.Revoke(p.ca.revoked, p.now, caLifetime)
+		if err != nil {
 			return fmt.Errorf("the CA cannot sign a revocation list (%w): use a CA with the key usage cRLSign and a key identifier", err)
 		}
+		p.ca.list = tlsfiles.ReplaceList(p.ca.Cert, own, &p.ca.stored)
 	}
 	p.add("ca/revoked.crl", p.ca.list)
 	return nil
@@ -188,7 +210,7 @@ func (p *plan) addPair(holder, name string, r pki.Request) error {
 		return err
 	}
 	// The copy precedes the certificate, so that no certificate can be installed that init can't revoke.
-	p.add(path.Join("ca/issued", holder, fmt.Sprintf("%x.crt", loaded.Leaf.SerialNumber)), pair.Cert)
+	p.add(issuedCopy(holder, loaded.Leaf), pair.Cert)
 	p.add(name+".key", pair.Key)
 	p.files = append(p.files, file{name: name + ".crt", content: pair.Cert, holder: holder, issued: loaded.Leaf.NotBefore})
 	return nil

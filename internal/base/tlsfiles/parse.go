@@ -11,7 +11,6 @@ import (
 	"encoding/asn1"
 	"errors"
 	"fmt"
-	"math/big"
 	"slices"
 	"strings"
 	"time"
@@ -29,12 +28,6 @@ func ReadCertificates(path string) ([]*x509.Certificate, error) {
 
 // ReadKey returns the first private key of a file.
 func ReadKey(path string) (crypto.Signer, error) { return read(path, fileBytesMax, parseKey) }
-
-// ReadRevocations returns the union of a file's revocation lists. Any damaged block is an error, and so is a wrong
-// signature on a list whose issuer is among cas.
-func ReadRevocations(path string, cas ...*x509.Certificate) (*Revocations, error) {
-	return read(path, listBytesMax, func(content []byte) (*Revocations, error) { return parseRevocations(content, cas...) })
-}
 
 // ReadFile returns the unparsed content of a certificate's or key's file, within the limits of ReadCertificates.
 func ReadFile(path string) ([]byte, error) {
@@ -229,15 +222,6 @@ func canonicalName(name pkix.Name) string {
 // Has reports whether the certificate's issuer has revoked the certificate. A nil Revocations has no certificate.
 func (r *Revocations) Has(cert *x509.Certificate) bool {
 	return r != nil && r.entries[certificateID{canonicalName(cert.Issuer), string(cert.SerialNumber.Bytes())}]
-}
-
-// Serials returns the revoked serial numbers of all issuers, in ascending order.
-func (r *Revocations) Serials() (serials []*big.Int) {
-	for entry := range r.entries {
-		serials = append(serials, new(big.Int).SetBytes([]byte(entry.serial)))
-	}
-	slices.SortFunc(serials, (*big.Int).Cmp)
-	return serials
 }
 
 // parseRevocations skips no damaged block, because the certificates that the block lists would be accepted.

@@ -156,17 +156,16 @@ func (p *certPlan) beginList() error {
 	if fileExists(path) && !p.copiesList() {
 		return nil
 	}
-	listed, err := readRevoked(p.authority.Cert, path)
-	if err != nil {
+	files, err := readLists(p.authority.Cert, p.caPath(revokedList), path)
+	if err != nil || fileExists(path) && files[1].Includes(&files[0].Revocations) {
 		return err
 	}
-	revoked, err := readRevoked(p.authority.Cert, path, p.caPath(revokedList))
-	if err != nil || fileExists(path) && len(revoked) == len(listed) {
-		return err
-	}
-	if err := p.addList(revoked, path); err != nil { // kubeadm's CAs, for example, sign no lists
+	list, count, err := p.signList(files, nil, path)
+	if err != nil { // kubeadm's CAs, for example, sign no lists
 		p.printWarning("%s", err)
+		return nil
 	}
+	p.addList("created", path, tlsfiles.ReplaceList(p.authority.Cert, list, files...), count)
 	return nil
 }
 
@@ -184,10 +183,11 @@ func (p *certPlan) addRevoked() error {
 	if p.copiesList() {
 		paths = append(paths, p.path(revokedList))
 	}
-	revoked, err := readRevoked(p.authority.Cert, paths...)
+	files, err := readLists(p.authority.Cert, paths...)
 	if err != nil {
 		return err
 	}
+	var revoked []*x509.Certificate
 	for _, file := range p.revoke {
 		certs, err := tlsfiles.ReadCertificates(file)
 		if err != nil {
@@ -198,44 +198,52 @@ func (p *certPlan) addRevoked() error {
 		}
 		revoked = append(revoked, certs[0])
 	}
-	if err := p.addList(distinct(revoked), paths...); err != nil {
+	list, count, err := p.signList(files, revoked, paths[0])
+	if err != nil {
 		return err
+	}
+	p.addList("created", paths[0], tlsfiles.ReplaceList(p.authority.Cert, list, files[0]), count)
+	if p.copiesList() { // members load the copy, so the copy gets the other CAs' lists of both files
+		p.addList("copied", paths[1], tlsfiles.ReplaceList(p.authority.Cert, list, files...), count)
 	}
 	p.output.WriteString("next: copy the list to each member's --client-crl-file and --peer-crl-file; no restart is needed\n")
 	return nil
 }
 
-// addList plans one list of revoked certificates, with the same content at all paths.
-func (p *certPlan) addList(revoked []*x509.Certificate, paths ...string) error {
-	list, err := p.authority.Revoke(revoked, p.now, caYears*oneYear)
-	if err != nil {
-		return fmt.Errorf("the CA cannot sign %s (%w): revocation needs a CA with the key usage cRLSign and a key identifier", paths[0], err)
+// signList returns a list with the CA's revocations from the files and with more, and the number of its entries. path
+// is for the error.
+func (p *certPlan) signList(files []*tlsfiles.RevocationFile, more []*x509.Certificate, path string) (list []byte, count int, err error) {
+	var revoked []*x509.Certificate
+	for _, file := range files {
+		for _, serial := range file.Serials(p.authority.Cert) {
+			revoked = append(revoked, &x509.Certificate{SerialNumber: serial})
+		}
 	}
-	action := "created"
-	for _, path := range paths {
-		p.files = append(p.files, pki.File{Path: path, Content: list, Mode: 0o644})
-		fmt.Fprintf(&p.output, "%-7s %s: %d revoked\n", action, path, len(revoked))
-		action = "copied"
+	revoked = distinct(append(revoked, more...))
+	if list, err = p.authority.Revoke(revoked, p.now, caYears*oneYear); err != nil {
+		return nil, 0, fmt.Errorf("the CA cannot sign %s (%w): revocation needs a CA with the key usage cRLSign and a key identifier", path, err)
 	}
-	return nil
+	return list, len(revoked), nil
 }
 
-// readRevoked returns the distinct certificates on the lists that exist, with their serial numbers only: the next list
-// needs no more.
-func readRevoked(ca *x509.Certificate, paths ...string) (certs []*x509.Certificate, err error) {
+// addList plans a file of revocation lists, in which the CA's list has count entries.
+func (p *certPlan) addList(action, path string, content []byte, count int) {
+	p.files = append(p.files, pki.File{Path: path, Content: content, Mode: 0o644})
+	fmt.Fprintf(&p.output, "%-7s %s: %d revoked\n", action, path, count)
+}
+
+// readLists returns the revocation lists at each path. A missing file has no list.
+func readLists(ca *x509.Certificate, paths ...string) (files []*tlsfiles.RevocationFile, err error) {
 	for _, path := range paths {
-		if !fileExists(path) {
-			continue
+		file := new(tlsfiles.RevocationFile)
+		if fileExists(path) {
+			if file, err = tlsfiles.ReadRevocations(path, ca); err != nil {
+				return nil, err
+			}
 		}
-		list, err := tlsfiles.ReadRevocations(path, ca)
-		if err != nil {
-			return nil, err
-		}
-		for _, serial := range list.Serials() {
-			certs = append(certs, &x509.Certificate{SerialNumber: serial})
-		}
+		files = append(files, file)
 	}
-	return distinct(certs), nil
+	return files, nil
 }
 
 // distinct keeps the first certificate with each serial number.
