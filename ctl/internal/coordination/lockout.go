@@ -15,13 +15,17 @@ const lockoutAfter = 10 * time.Second
 
 // lockout notices that the cluster permanently refuses this process's credentials. A process reads its password or token
 // only at its start, so only a restart can help. A denied permission doesn't count, because a restart changes nothing.
+// Nor does any refusal of a process without a password or token, as after "auth enable": a restart would be refused too,
+// and a replaced certificate needs no restart.
 type lockout struct {
 	end time.Duration // a reading of uptime, from which a refusal is final; 0 unless the last login was refused
 }
 
 // isFinal takes the result of each request that a member has responded to.
-func (l *lockout) isFinal(flags *conn.Flags, result error) bool {
-	if !errors.As(flags.ExplainRefusal(result), new(*conn.LoginError)) && !errors.Is(result, rpctypes.ErrInvalidAuthToken) {
+func (l *lockout) isFinal(c *cluster, result error) bool {
+	hasSecret := c.config.Password != "" || c.config.Token != ""
+	refused := errors.As(c.flags.ExplainRefusal(result), new(*conn.LoginError)) || errors.Is(result, rpctypes.ErrInvalidAuthToken)
+	if !hasSecret || !refused {
 		l.end = 0
 		return false
 	}

@@ -3,10 +3,13 @@ package coordination
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
 // enableAuth adds the users root and app with the password pw, and returns a client of root.
@@ -41,12 +44,36 @@ func TestRegisterExitsOnlyAfterALastingRefusalOfItsLogin(t *testing.T) {
 	p.exits(cli.ExitNo)
 }
 
-func TestRegisterWithoutCredentialsExitsOnceALoginIsRequired(t *testing.T) {
+func TestRegisterWithoutCredentialsOutlastsARequiredLogin(t *testing.T) {
 	f := start(t, 1)
-	p := f.run("register k v --ttl 1h", "")
+	p := f.run("register k v --ttl 1h", `echo serving; read line; echo "still $line"`)
 	p.prints("registered k")
-	f.enableAuth()
+	p.prints("serving")
+	f.suspend(restlessFile, "") // the first refusal already seems to have lasted an hour
+	root := f.enableAuth()
 	p.prints("not registered.*login required")
-	f.suspend(suspendedFile, "1m")
-	p.exits(cli.ExitNo)
+	must(root.AuthDisable(f.t.Context()))
+	p.prints("(?s)login required.*holdfast: registered k")
+	p.send("serving\n")
+	p.prints("still serving")
+	p.exits(0)
+}
+
+func TestRefusalIsFinalOnlyWithAPasswordOrToken(t *testing.T) {
+	for _, c := range []struct {
+		login  clientv3.Config
+		result error
+		final  bool
+	}{
+		{clientv3.Config{Username: "app", Password: "pw"}, rpctypes.ErrAuthFailed, true},
+		{clientv3.Config{Username: "app", Password: "pw"}, rpctypes.ErrPermissionDenied, false},
+		{clientv3.Config{Token: "jwt"}, rpctypes.ErrInvalidAuthToken, true},
+		{clientv3.Config{}, rpctypes.ErrUserEmpty, false},
+		{clientv3.Config{}, rpctypes.ErrInvalidAuthToken, false},
+	} {
+		overdue := lockout{end: time.Nanosecond}
+		if got := overdue.isFinal(&cluster{flags: new(conn.Flags), config: c.login}, c.result); got != c.final {
+			t.Errorf("user %q, token %q, %v: final is %t", c.login.Username, c.login.Token, c.result, got)
+		}
+	}
 }

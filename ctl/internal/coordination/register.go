@@ -306,7 +306,7 @@ func (r *registration) read(ctx context.Context) (*mvccpb.KeyValue, error) {
 // reportAttempt is report for the cluster's response to an attempt to register.
 func (r *registration) reportAttempt(result error) {
 	r.report(result)
-	if r.lockout.isFinal(&r.Flags, result) && len(r.lockedOut) == 0 {
+	if r.lockout.isFinal(r.cluster, result) && len(r.lockedOut) == 0 {
 		r.lockedOut <- result
 	}
 }

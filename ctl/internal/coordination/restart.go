@@ -122,7 +122,7 @@ func (r *Restarter) follow(ctx context.Context, c *cluster, scopes changeset.Sel
 		ctxtime.Sleep(ctx, settleTime)
 		var next *exec.Cmd
 		settings, err := send(ctx, c, load)
-		if login.isFinal(c.flags, err) {
+		if login.isFinal(c, err) {
 			r.refusal.Store(new(err))
 			notify(r.changed)
 		} else {
