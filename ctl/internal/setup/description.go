@@ -92,6 +92,15 @@ func checkName(name string) error {
 	return nil
 }
 
+// checkMemberName also refuses the description's own keys. A line with the wrong indentation would otherwise add a
+// member, because a value such as 90d is a valid host name.
+func checkMemberName(name string) error {
+	if key := strings.ToLower(name); new(description).fields()[key] != nil || new(member).fields()[key] != nil {
+		return fmt.Errorf("%q is a key of the description, and can't be a member's name: check its indentation, or choose another name", name)
+	}
+	return checkName(name)
+}
+
 // parseHost returns the canonical form of a host name or an IP address.
 func parseHost(text string) (string, error) {
 	if ip, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(text, "["), "]")); err == nil {
@@ -148,15 +157,7 @@ func parseDescription(content []byte) (*description, error) {
 		return nil, err
 	}
 	d := &description{name: defaultName, lifetime: oneYear}
-	err = readFields(root, fields{
-		"name":                 scalar(d.readName),
-		"members":              func(n *yaml.Node) error { return eachEntry(n, d.readMember) },
-		"names":                hostList(&d.names),
-		"backup":               scalar(func(text string) (err error) { d.backup, err = parseAddress(text, defaultBackupPort); return err }),
-		"certificate-lifetime": scalar(d.readLifetime),
-		"settings":             settingList(&d.settings),
-	})
-	if err != nil {
+	if err := readFields(root, d.fields()); err != nil {
 		return nil, err
 	}
 	if len(d.members) == 0 {
@@ -168,6 +169,28 @@ func parseDescription(content []byte) (*description, error) {
 		}
 	}
 	return d, nil
+}
+
+// fields returns the readers of the top-level keys.
+func (d *description) fields() fields {
+	return fields{
+		"name":                 scalar(d.readName),
+		"members":              func(n *yaml.Node) error { return eachEntry(n, d.readMember) },
+		"names":                hostList(&d.names),
+		"backup":               scalar(func(text string) (err error) { d.backup, err = parseAddress(text, defaultBackupPort); return err }),
+		"certificate-lifetime": scalar(d.readLifetime),
+		"settings":             settingList(&d.settings),
+	}
+}
+
+// fields returns the readers of the keys in a member's section.
+func (m *member) fields() fields {
+	return fields{
+		"address":  scalar(func(text string) (err error) { m.address, err = parseAddress(text, defaultClientPort); return err }),
+		"names":    hostList(&m.names),
+		"listen":   scalar(m.readListen),
+		"settings": settingList(&m.settings),
+	}
 }
 
 func (d *description) readName(text string) error {
@@ -191,14 +214,11 @@ func (d *description) readLifetime(text string) (err error) {
 // readMember reads "NAME: ADDRESS", or a name with a section.
 func (d *description) readMember(key, value *yaml.Node) error {
 	m := member{Name: key.Value, line: key.Line}
-	readAddress := scalar(func(text string) (err error) { m.address, err = parseAddress(text, defaultClientPort); return err })
-	read := readAddress
+	read := m.fields()["address"]
 	if value.Kind == yaml.MappingNode {
-		read = func(n *yaml.Node) error {
-			return readFields(n, fields{"address": readAddress, "names": hostList(&m.names), "listen": scalar(m.readListen), "settings": settingList(&m.settings)})
-		}
+		read = func(n *yaml.Node) error { return readFields(n, m.fields()) }
 	}
-	if err := cmp.Or(checkName(m.Name), read(value)); err != nil {
+	if err := cmp.Or(checkMemberName(m.Name), read(value)); err != nil {
 		return err
 	}
 	if m.Host == "" {
@@ -323,7 +343,7 @@ func describe(name string, members []string, backup string) ([]byte, error) {
 			return nil, fmt.Errorf("%q is not a member: write NAME=HOST, as in n1=10.0.0.1", arg)
 		}
 		_, err := parseAddress(text, defaultClientPort)
-		if err = cmp.Or(checkName(name), err); err != nil {
+		if err = cmp.Or(checkMemberName(name), err); err != nil {
 			return nil, err
 		}
 		fmt.Fprintf(&lines, "  %s: %s\n", yamlWord(name), yamlWord(text))
