@@ -18,7 +18,7 @@ import (
 // were set, so no variable adds to a context or overrides a part of it:
 //
 //  1. --context replaces the clusterVariables. Other flags override the context.
-//  2. $HOLDFAST_CONTEXT is unused if the command line names another cluster.
+//  2. $HOLDFAST_CONTEXT is unused if the command line names another cluster. Errors of TLS and of the login then say so.
 //  3. $HOLDFAST_CONTEXT together with one of the clusterVariables is an error, because either can be the leftover.
 
 // clusterVariables select a cluster, an identity or whom to trust, after HOLDFAST_ or ETCDCTL_.
@@ -92,15 +92,19 @@ func (f *Flags) useContextFlag(flags *pflag.FlagSet, flag *contextFlag) error {
 
 func (f *Flags) useContextVariable(flags *pflag.FlagSet) error {
 	path := os.Getenv("HOLDFAST_CONTEXT")
-	endpointsInArguments := f.given.Hidden
-	if path == "" || endpointsInArguments || flags.Changed("discovery-srv") || flags.Changed("config-file") {
+	if path == "" {
+		return nil
+	}
+	if f.login.unused = f.namedOtherwise(flags); f.login.unused != "" {
 		return nil
 	}
 	file, err := readContext(path)
 	if err != nil {
 		return err
 	}
-	if f.given.Changed && !file.lists(f.Members()) {
+	if i := slices.IndexFunc(f.Members(), func(e string) bool { return !file.lists([]string{e}) }); f.given.Changed && i >= 0 {
+		f.login.unused = unusedContext(fmt.Sprintf("that context doesn't list the endpoint %s: write the endpoint as the context does, "+
+			"or put --context %s before --endpoints to use the context's credentials there", f.Members()[i], cli.Quoted(path)))
 		return nil
 	}
 	if others := setClusterVariables(); len(others) > 0 {
@@ -108,6 +112,19 @@ func (f *Flags) useContextVariable(flags *pflag.FlagSet) error {
 			strings.Join(others, ", $"), strings.Join(others, " "), cli.Quoted(path))
 	}
 	return f.applyContext(flags, path, file)
+}
+
+// namedOtherwise returns the reason if the command line names its cluster by other means than --endpoints.
+func (f *Flags) namedOtherwise(flags *pflag.FlagSet) unusedContext {
+	if f.given.Hidden {
+		return "the arguments name the endpoints: pass the certificates and the user as flags"
+	}
+	for _, name := range []string{"discovery-srv", "config-file"} {
+		if flags.Changed(name) {
+			return unusedContext("--" + name + " names the cluster: remove that flag, or pass the context as --context")
+		}
+	}
+	return ""
 }
 
 func setClusterVariables() (names []string) {

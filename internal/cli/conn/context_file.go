@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -217,12 +219,48 @@ func (c contextFile) checkCombination(firstLine int) error {
 
 func (c contextFile) has(name string) bool { return c[name].value != "" }
 
-// lists reports whether each endpoint is one of the context's, with or without the scheme.
+// lists reports whether each endpoint is one of the context's, in any spelling. Names are not resolved, because DNS must
+// not decide where credentials go.
 func (c contextFile) lists(endpoints []string) bool {
-	var listed []string
-	for endpoint := range strings.SplitSeq(c["endpoints"].value, ",") {
-		endpoint = strings.TrimSpace(endpoint)
-		listed = append(append(listed, endpoint), asWritten(endpoint)...)
+	listed := strings.Split(c["endpoints"].value, ",")
+	for _, endpoint := range endpoints {
+		scheme, address := normalized(endpoint)
+		matches := func(own string) bool {
+			ownScheme, ownAddress := normalized(own)
+			return address == ownAddress && c.permitsScheme(scheme, ownScheme)
+		}
+		if !slices.ContainsFunc(listed, matches) {
+			return false
+		}
 	}
-	return !slices.ContainsFunc(endpoints, func(e string) bool { return !slices.Contains(listed, e) })
+	return true
+}
+
+// permitsScheme reports whether a scheme may replace the scheme of one of the context's endpoints. Either may be "".
+// The context's credentials must not travel in plaintext unless the context itself sends them so.
+func (c contextFile) permitsScheme(scheme, own string) bool {
+	if scheme == "" || own != "" {
+		return scheme == "" || scheme == own
+	}
+	mayUseTLS := strings.Contains(c["endpoints"].value, "https://") ||
+		slices.ContainsFunc([]string{"cacert", "cert", "insecure-skip-tls-verify", "insecure-transport"}, c.has)
+	return scheme == "https" || scheme == "http" && !mayUseTLS
+}
+
+// normalized returns an endpoint's scheme, which may be "", and its address without a trailing slash, with a host name in
+// lower case, and with an IP address in its canonical form.
+func normalized(endpoint string) (scheme, address string) {
+	endpoint = strings.TrimRight(strings.TrimSpace(endpoint), "/")
+	network, address := (&Diagnosis{Endpoint: endpoint}).Address()
+	if address != endpoint {
+		scheme, _, _ = strings.Cut(endpoint, ":")
+	}
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || network != "tcp" {
+		return scheme, address
+	}
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return scheme, net.JoinHostPort(ip.Unmap().String(), port)
+	}
+	return scheme, net.JoinHostPort(strings.ToLower(host), port)
 }

@@ -37,6 +37,7 @@ func inContextsFolder(t *testing.T) {
 		"prod/root.yaml":  prodContext + "user: root\npassword: 007\ntimeout: 9s\n",
 		"prod/alice.yaml": "endpoints: p1:2379\nuser: alice:own\n",
 		"prod/bob.yaml":   "endpoints: p1:2379\nuser: bob\n",
+		"prod/ipv6.yaml":  "endpoints: '[fd00::1]:2379'\ncacert: ca.crt\n",
 		"prod/lost.yaml":  "endpoints: p1:2379\n\ncacert: missing.crt\n",
 	} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
@@ -109,6 +110,14 @@ func TestContextPrecedence(t *testing.T) {
 		{"HOLDFAST_CONTEXT=prod/root.yaml --endpoints p2:2379", "p2:2379" + files + " root 007 9s always-tls"},
 		{"HOLDFAST_CONTEXT=prod/root.yaml --endpoints http://p2:2379", "http://p2:2379 5s"},
 		{"HOLDFAST_CONTEXT=prod/root.yaml --endpoints p2:2379,other:2379", "p2:2379,other:2379 5s"},
+		{"HOLDFAST_CONTEXT=prod/cert.yaml --endpoints https://p2:2379/", "https://p2:2379/" + files + " 5s always-tls"},
+		{"HOLDFAST_CONTEXT=prod/cert.yaml --endpoints P2:2379", "P2:2379" + files + " 5s always-tls"},
+		{"HOLDFAST_CONTEXT=prod/cert.yaml --endpoints https://p2:2380", "https://p2:2380 5s"},
+		{"HOLDFAST_CONTEXT=prod/cert.yaml --endpoints http://p2:2379/", "http://p2:2379/ 5s"},
+		{"HOLDFAST_CONTEXT=prod/alice.yaml --endpoints http://p1:2379", "http://p1:2379 alice own 5s"},
+		{"HOLDFAST_CONTEXT=prod/ipv6.yaml --endpoints https://[FD00:0::1]:2379", "https://[FD00:0::1]:2379 prod/ca.crt 5s"},
+		{"HOLDFAST_CONTEXT=prod/ipv6.yaml --endpoints http://[fd00::1]:2379", "http://[fd00::1]:2379 5s"},
+		{"--endpoints https://p2:2379/ --context prod/cert.yaml", "https://p2:2379/" + files + " 5s always-tls"},
 		{"HOLDFAST_CONTEXT=prod/root.yaml --discovery-srv other", "127.0.0.1:2379 other 5s"},
 
 		{"HOLDFAST_CONTEXT=prod/cert.yaml ETCDCTL_ENDPOINTS=old:1", `78: $HOLDFAST_CONTEXT is set together with $ETCDCTL_ENDPOINTS,`},

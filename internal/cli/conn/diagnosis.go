@@ -198,6 +198,15 @@ func (d *Diagnosis) TLSConfig() *tls.Config {
 	return c
 }
 
+// tlsSettingsError is a failed connection that other TLS settings of the client could prevent.
+type tlsSettingsError struct{ error }
+
+func (e tlsSettingsError) Unwrap() error { return e.error }
+
+func servesWithTLS(address string) error {
+	return tlsSettingsError{fmt.Errorf("%s serves with TLS: use https://%s, and pass its CA with --cacert", address, address)}
+}
+
 // tlsFault explains why a handshake failed.
 func (d *Diagnosis) tlsFault(ctx context.Context, err error) error {
 	_, address := d.Address()
@@ -218,19 +227,19 @@ func (d *Diagnosis) tlsFault(ctx context.Context, err error) error {
 		}
 		return fmt.Errorf("%s serves without TLS: use http://%s", address, address)
 	case errors.As(err, &authority):
-		return withFileProblems(d.Secure, fmt.Errorf("the certificate of %s isn't signed by a trusted CA: pass its CA with --cacert (%w)", address, err))
+		return tlsSettingsError{withFileProblems(d.Secure, fmt.Errorf("the certificate of %s isn't signed by a trusted CA: pass its CA with --cacert (%w)", address, err))}
 	case errors.As(err, &name):
-		return fmt.Errorf("the certificate of %s is not valid for this host: use one of the certificate's names in --endpoints (%w)", address, err)
+		return tlsSettingsError{fmt.Errorf("the certificate of %s is not valid for this host: use one of the certificate's names in --endpoints (%w)", address, err)}
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return AnswerError{fmt.Errorf("the certificate of %s has expired, or this machine's clock is wrong (%w)", address, err), RenewIt}
 	case errors.As(err, &alert) && alert.Op == "remote error" && len(d.Secure.Certificates) == 0:
-		return fmt.Errorf("%s requires a client certificate: pass --cert and --key (%w)", address, err)
+		return tlsSettingsError{fmt.Errorf("%s requires a client certificate: pass --cert and --key (%w)", address, err)}
 	case errors.As(err, &alert) && alert.Op == "remote error":
 		cause := "the certificate has expired, was revoked or is from another CA, or this is a peer URL"
 		if leaf := d.Secure.Certificates[0].Leaf; leaf != nil && time.Now().After(leaf.NotAfter) {
 			cause = "the certificate has expired: replace the files of --cert and --key"
 		}
-		return withFileProblems(d.Secure, fmt.Errorf("%s refuses the certificate in --cert: %s (%w)", address, cause, err))
+		return tlsSettingsError{withFileProblems(d.Secure, fmt.Errorf("%s refuses the certificate in --cert: %s (%w)", address, cause, err))}
 	}
 	return fmt.Errorf("TLS handshake with %s: %w", address, err)
 }
@@ -245,7 +254,7 @@ var errPeerPort = errors.New("use a client URL instead, usually on port 2379")
 func (d *Diagnosis) otherProtocol(ctx context.Context) error {
 	_, address := d.Address()
 	if d.Secure == nil && d.speaksTLS(ctx) {
-		return fmt.Errorf("%s serves with TLS: use https://%s, and pass its CA with --cacert", address, address)
+		return servesWithTLS(address)
 	}
 	scheme := "http://"
 	if d.Secure != nil {
@@ -295,7 +304,7 @@ func (d *Diagnosis) webFault(ctx context.Context, err error) error {
 	case d.Secure != nil:
 		return d.tlsFault(ctx, err)
 	case d.speaksTLS(ctx):
-		return fmt.Errorf("%s serves with TLS: use https://%s, and pass its CA with --cacert", address, address)
+		return servesWithTLS(address)
 	}
 	return err
 }

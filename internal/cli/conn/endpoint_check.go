@@ -28,6 +28,7 @@ type EndpointCheck struct {
 	// answered is set once a lasting session has worked. A later fault is an outage, which must not cancel that session.
 	answered atomic.Bool
 	pin      *clusterpin.Pin // nil unless the clients are Reloading
+	unused   unusedContext
 
 	mu     sync.Mutex
 	faults []error // of each endpoint; nil: it can be used, or nothing is known
@@ -61,7 +62,7 @@ func diagnosesOf(hasty bool, clients ...clientv3.Config) (diagnoses []*Diagnosis
 }
 
 func (f *Flags) startCheck(ctx context.Context, diagnoses []*Diagnosis, reloading bool) *EndpointCheck {
-	c := &EndpointCheck{hurry: make(chan struct{}), looked: make(chan struct{}), faults: make([]error, len(diagnoses))}
+	c := &EndpointCheck{hurry: make(chan struct{}), looked: make(chan struct{}), faults: make([]error, len(diagnoses)), unused: f.login.unused}
 	c.Context, c.cancel = context.WithCancelCause(ctx)
 	if reloading {
 		c.pin = f.Pin
@@ -137,7 +138,7 @@ func (c *EndpointCheck) Explain(err error) error {
 	case <-time.After(explainWithin):
 	}
 	if known, ok := errors.AsType[*unreachableError](context.Cause(c.Context)); ok {
-		return cli.ExitWith(cli.ExitUnavailable, known)
+		return cli.ExitWith(cli.ExitUnavailable, c.unused.explainTLS(known))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -148,7 +149,7 @@ func (c *EndpointCheck) Explain(err error) error {
 	if reasons == nil {
 		return err
 	}
-	return &unansweredError{err, reasons}
+	return &unansweredError{err, c.unused.explainTLS(reasons)}
 }
 
 // unanswered reports whether err is a timeout or an unavailability for which no member has given a reason.

@@ -26,7 +26,8 @@ type LoginFlags struct {
 	user, password, token string
 	piped                 string // the password from standard input, which can be read only once
 	inputReserved         bool
-	inContext             bool     // see variable
+	inContext             bool // see variable
+	unused                unusedContext
 	denials               *denials // set by Config
 }
 
@@ -196,11 +197,11 @@ func (f *LoginFlags) Explain(err error) error {
 	case has(rpctypes.ErrUserEmpty) && f.inContext:
 		return &LoginError{cli.ExitWith(cli.ExitNo, fmt.Errorf(contextLoginHelp, err))}
 	case has(rpctypes.ErrUserEmpty):
-		return &LoginError{cli.ExitWith(cli.ExitNo, fmt.Errorf(loginHelp, err))}
+		return &LoginError{cli.ExitWith(cli.ExitNo, f.unused.explain(fmt.Errorf(loginHelp, err)))}
 	case has(rpctypes.ErrAuthFailed):
-		return &LoginError{cli.ExitWith(cli.ExitNo, fmt.Errorf("login failed: wrong user name or password (%w)", err))}
+		return &LoginError{cli.ExitWith(cli.ExitNo, f.unused.explain(fmt.Errorf("login failed: wrong user name or password (%w)", err)))}
 	case has(rpctypes.ErrPermissionDenied):
-		return cli.ExitWith(cli.ExitNo, f.denials.explain(err))
+		return cli.ExitWith(cli.ExitNo, f.unused.explain(f.denials.explain(err)))
 	}
 	return err
 }

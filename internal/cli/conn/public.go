@@ -17,7 +17,8 @@ const publicTimeout = 2 * time.Second
 func (f *Flags) GetPublic(ctx context.Context, secure *tls.Config, endpoint, path string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, min(publicTimeout, f.Timeout))
 	defer cancel()
-	return NewProber(path, secure).get(ctx, endpoint)
+	body, err := NewProber(path, secure).get(ctx, endpoint)
+	return body, f.ExplainTLS(err)
 }
 
 // FetchReport returns nil if the endpoint has no report: it is down, etcd or a proxy.

@@ -80,7 +80,7 @@ func probeAll(ctx context.Context, f *conn.Flags, secure *tls.Config, path strin
 		})
 	}
 	work.Wait()
-	return histories, errors.Join(problems...)
+	return histories, f.ExplainTLS(errors.Join(problems...))
 }
 
 // checkOneCluster returns an error that lists the endpoints' known histories, if any two differ.

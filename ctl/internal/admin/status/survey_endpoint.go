@@ -42,7 +42,7 @@ func (s Surveyor) askRPCs(ctx context.Context, row *Row) error {
 		d := &conn.Diagnosis{Endpoint: row.Endpoint, Secure: conn.Transport(s.secure, endpoints), Hasty: true}
 		err := d.Try(ctx)
 		if ctx.Err() == nil {
-			return err
+			return s.flags.ExplainTLS(err)
 		}
 		return d.NoAnswer()
 	}
