@@ -93,9 +93,10 @@ func TestCrashAfterEachOperationOfWriter(t *testing.T) {
 	}
 }
 
-// A process can die after the rename of a snapshot, and before the sync of the directory. The next process lists that
-// snapshot, and may delete the others. Once Retain has returned, a power loss must leave that snapshot.
-func TestRetainedSnapshotIsDurable(t *testing.T) {
+// withUnsyncedName returns a disk whose process has died after the rename of a second snapshot, and before the sync of the
+// directory. The next process lists that snapshot, and may delete the other.
+func withUnsyncedName(t *testing.T) *disk.Mem {
+	t.Helper()
 	fs := withOld(t)
 	d := openDir(t, fs)
 	fs.SetInjector(disk.FailOn(disk.OpSyncDir, "", 1, disk.Times, disk.ErrStopped))
@@ -103,12 +104,50 @@ func TestRetainedSnapshotIsDurable(t *testing.T) {
 		t.Fatalf("the write returned %v", err)
 	}
 	fs.Kill()
-	if err := openDir(t, fs).Retain(newLast, newLast); err != nil {
-		t.Fatal(err)
+	return fs
+}
+
+// Once Retain has returned, a power loss must leave exactly the retained snapshots.
+func TestRetainedSnapshotIsDurable(t *testing.T) {
+	for oldest, count := range map[raft.EntryID]int{newLast: 1, oldLast: 2} {
+		fs := withUnsyncedName(t)
+		if err := openDir(t, fs).Retain(oldest, newLast); err != nil {
+			t.Fatal(err)
+		}
+		after := fs.Crash(rand.New(rand.NewPCG(1, 2)), disk.CrashOptions{DropAll: true})
+		if list, err := openDir(t, after).List(); err != nil || len(list) != count || list[count-1].Last != newLast {
+			t.Errorf("the power loss left %v, %v; want %v to %v", list, err, oldest, newLast)
+		}
 	}
-	after := fs.Crash(rand.New(rand.NewPCG(1, 2)), disk.CrashOptions{DropAll: true})
-	if list, err := openDir(t, after).List(); err != nil || len(list) != 1 || list[0].Last != newLast {
-		t.Errorf("the power loss left %v, %v; want only %v", list, err, newLast)
+}
+
+// Power fails at each disk operation of Retain, in many ways, and never leaves the directory without a snapshot.
+func TestCrashAtEachOperationOfRetain(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for k, done := 1, false; !done; k++ {
+		fs := withUnsyncedName(t)
+		d := openDir(t, fs)
+		fs.SetInjector(disk.StopAt(k))
+		done = d.Retain(newLast, newLast) == nil
+		fs.SetInjector(nil)
+		for range 50 {
+			if list, err := openDir(t, fs.Crash(rng, disk.CrashOptions{})).List(); err != nil || len(list) == 0 {
+				t.Fatalf("a power loss at operation %d left %v, %v", k, list, err)
+			}
+		}
+	}
+}
+
+// A Retain that can't make the newest snapshot durable deletes nothing.
+func TestRetainAfterFailedSync(t *testing.T) {
+	fs := withUnsyncedName(t)
+	d := openDir(t, fs)
+	fs.SetInjector(disk.FailOn(disk.OpSyncDir, "", 1, disk.Times, disk.ErrNoSpace))
+	if err := d.Retain(newLast, newLast); !errors.Is(err, disk.ErrNoSpace) {
+		t.Errorf("Retain returned %v", err)
+	}
+	if list, err := d.List(); err != nil || len(list) != 2 {
+		t.Errorf("the directory has %v, %v; want both snapshots", list, err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/vfs"
@@ -47,6 +48,9 @@ type Dir struct {
 	fs      vfs.FS
 
 	writers *writers // a pointer, so that a Dir stays comparable
+	// synced is true once this Dir has synced the directory. Until then, a snapshot's name may not be durable, because
+	// an earlier process may have ended between the rename and the sync.
+	synced *atomic.Bool
 }
 
 // writers tracks a directory's unfinished snapshots. Only the writing goroutine uses it.
@@ -141,7 +145,7 @@ func OpenDir(o Options) (*Dir, error) {
 	if o.Benches == nil {
 		o.Benches = new(Benches)
 	}
-	d := &Dir{options: o, fs: o.FS, writers: &writers{owners: map[string]uint64{}}}
+	d := &Dir{options: o, fs: o.FS, writers: &writers{owners: map[string]uint64{}}, synced: new(atomic.Bool)}
 	if err := d.fs.MkdirAll(o.Path); err != nil {
 		return nil, fmt.Errorf("snapshot: make directory: %w", err)
 	}
@@ -226,8 +230,7 @@ func (d *Dir) Remove(last raft.EntryID) error { return d.remove(snapName(last)) 
 // need not exist. To keep no older snapshot, pass oldest == newest. If there is no snapshot for `newest`,
 // Retain deletes nothing and returns [ErrMissing]. Index 0 is exempt from this check, because it needs no file.
 //
-// If an earlier process wrote the snapshot for `newest`, call SyncDir on the directory first. That process may have ended
-// before the file's name was durable, and a power loss during Retain could then leave no snapshot.
+// The snapshot for `newest` is durable before another snapshot is deleted, even if an earlier process wrote it.
 //
 // Retain also deletes partially received snapshots with an index up to newest.Index. The Receiver of such a
 // snapshot fails, in Finish at the latest.
@@ -239,18 +242,32 @@ func (d *Dir) Retain(oldest, newest raft.EntryID) error {
 	if newest.Index > 0 && !slices.ContainsFunc(list, func(info Info) bool { return info.Last == newest }) {
 		return fmt.Errorf("%w: %s (index %d, term %d); no file was deleted", ErrMissing, d.path(snapName(newest)), newest.Index, newest.Term)
 	}
-	for _, info := range list {
-		if info.Last.Index < newest.Index && info.Last != oldest {
-			if err := d.Remove(info.Last); err != nil {
-				return err
-			}
-		}
+	obsolete := slices.DeleteFunc(list, func(info Info) bool { return info.Last.Index >= newest.Index || info.Last == oldest })
+	if err := d.removeSnapshots(obsolete); err != nil {
+		return err
 	}
 	if err := d.removeParts(newest.Index); err != nil {
 		return err
 	}
 	if err := d.fs.SyncDir(d.options.Path); err != nil {
 		return fmt.Errorf("snapshot: sync directory: %w", err)
+	}
+	d.synced.Store(true)
+	return nil
+}
+
+// removeSnapshots deletes snapshots once the names of the others are durable. Otherwise a power loss could keep the
+// deletions and undo an earlier rename, which would leave no snapshot.
+func (d *Dir) removeSnapshots(list []Info) error {
+	if len(list) > 0 && !d.synced.Load() {
+		if err := d.fs.SyncDir(d.options.Path); err != nil {
+			return fmt.Errorf("snapshot: sync directory: %w", err)
+		}
+	}
+	for _, info := range list {
+		if err := d.Remove(info.Last); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -183,6 +183,7 @@ func (r *Receiver) Finish() (raft.SnapshotMeta, error) {
 	if err := r.dir.fs.SyncDir(r.dir.options.Path); err != nil {
 		return raft.SnapshotMeta{}, fmt.Errorf("snapshot: sync directory: %w", err)
 	}
+	r.dir.synced.Store(true)
 	return r.verifier.header.meta, nil
 }
 

@@ -329,7 +329,11 @@ func (w *Writer) rename() error {
 func (w *Writer) syncDir() error {
 	w.file, w.next = nil, nil
 	w.release()
-	return w.dir.fs.SyncDir(w.dir.options.Path)
+	if err := w.dir.fs.SyncDir(w.dir.options.Path); err != nil {
+		return err
+	}
+	w.dir.synced.Store(true)
+	return nil
 }
 
 func (w *Writer) write(b []byte) error {

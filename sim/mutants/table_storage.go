@@ -46,7 +46,7 @@ var snapshotMutants = []mutant{
 		{"snapshot/writer.go", "	w.next = w.rename\n	return w.file.SyncData()", "	w.next = w.rename\n	return nil"},
 	}},
 	{id: "46b", name: "the directory is not synced after a snapshot is renamed", edits: []edit{
-		{"snapshot/writer.go", "	return w.dir.fs.SyncDir(w.dir.options.Path)", "	return nil"},
+		{"snapshot/writer.go", "	if err := w.dir.fs.SyncDir(w.dir.options.Path); err != nil {\n		return err\n	}\n", ""},
 	}},
 	{id: "46c", name: "a received snapshot is not synced", edits: []edit{
 		{"snapshot/receiver.go", "errors.Join(r.sync(), r.Close())", "r.Close()"},
