@@ -92,13 +92,22 @@ func checkName(name string) error {
 	return nil
 }
 
-// checkMemberName also refuses the description's own keys. A line with the wrong indentation would otherwise add a
-// member, because a value such as 90d is a valid host name.
+// checkMemberName also refuses the description's own keys, and the names of settings. A line with the wrong indentation
+// would otherwise add a member, because a value such as 90d or warn is a valid host name.
 func checkMemberName(name string) error {
 	if key := strings.ToLower(name); new(description).fields()[key] != nil || new(member).fields()[key] != nil {
 		return fmt.Errorf("%q is a key of the description, and can't be a member's name: check its indentation, or choose another name", name)
 	}
+	if isSetting(name) {
+		return fmt.Errorf(`%q is a setting, and can't be a member's name: move the line below "settings:", or choose another name`, name)
+	}
 	return checkName(name)
+}
+
+func isSetting(name string) bool {
+	return slices.ContainsFunc(options.Table(), func(group options.Group) bool {
+		return slices.ContainsFunc(group.Options, func(o options.Option) bool { return strings.EqualFold(o.Name, name) })
+	})
 }
 
 // parseHost returns the canonical form of a host name or an IP address.

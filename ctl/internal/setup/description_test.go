@@ -31,6 +31,7 @@ var wrongDescriptions = map[string]string{
 	threeMembers + "  n1: 10.0.0.4\n":                       "line 5",
 	threeMembers + "  n4: 10.0.0.3:2381\n":                  "line 5: n3 and n4 would share a port",
 	threeMembers + "n4: 10.0.0.4\n":                         `line 5: unknown key "n4"`,
+	threeMembers + "  log-level: warn\n":                    `line 5: "log-level" is a setting, and can't be a member's name: move the line below "settings:"`,
 	threeMembers + "  certificate-lifetime: 90d\n":          `line 5: "certificate-lifetime" is a key of the description, and can't be a member's name: check its indentation`,
 	threeMembers + "  Name: prod\n":                         `line 5: "Name" is a key`,
 	threeMembers + "  names: db.example.com\n":              `line 5: "names" is a key`,
