@@ -47,8 +47,7 @@ var (
 func TestDocumentsNameFilesAndCode(t *testing.T) {
 	p := readTree(t)
 	for _, document := range p.files {
-		// A report of generated mutants names the code of the commit at which it was measured.
-		if !strings.HasSuffix(document, ".md") || strings.HasPrefix(document, "sim/mutants/generated/seed-") {
+		if !strings.HasSuffix(document, ".md") {
 			continue
 		}
 		text := readProject(t, document)
