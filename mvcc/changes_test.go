@@ -151,7 +151,7 @@ func TestUserTableIsBounded(t *testing.T) {
 }
 
 func TestRevisionAt(t *testing.T) {
-	const now, future = 1000, 1_000_000
+	const now, minute, future = 1000, 60_000, 1_000_000
 	exact := func(rev int64) Moment { return Moment{Earliest: rev, Latest: rev, Recorded: true} }
 	either := func(earliest, latest int64) Moment { return Moment{Earliest: earliest, Latest: latest, Recorded: true} }
 	tooOld := func(rev int64) Moment { return Moment{Earliest: rev, Latest: rev, Recorded: true, TooOld: true} }
@@ -175,6 +175,8 @@ func TestRevisionAt(t *testing.T) {
 		"clock went back for another key":   {[]int64{10, -40, 20, 50}, 0, 30, exact(4)},
 		"beside a time in the future":       {[]int64{10, future, 20, 30}, 0, 15, either(2, 3)},
 		"later than a time in the future":   {[]int64{10, future, 20, 30}, 0, 25, exact(4)},
+		"a minute ahead is believed":        {[]int64{10, now + minute, 20, 30}, 0, 25, either(2, 4)},
+		"more than a minute ahead is not":   {[]int64{10, now + minute + 1, 20, 30}, 0, 25, exact(4)},
 		"the caller's clock is far behind":  {[]int64{10, future, 2 * future}, 0, future, exact(3)},
 		"compacted at a time in the future": {[]int64{10, future, 20, 30}, 3, 25, exact(4)},
 	} {

@@ -91,6 +91,8 @@ func TestLoaderRefuses(t *testing.T) {
 	described := func(f func(*mvcc.SnapshotMeta)) alter {
 		return func(m *mvcc.SnapshotMeta, r []mvcc.Record) []mvcc.Record { f(m); return r }
 	}
+	// A faulty writer would store the hash of its wrong records, so only these cases may rely on the state hash.
+	needHash := []string{"another state hash", "value changed", "lease changed"}
 	// a@2 rank 0 · c@4 deleted rank 2 · b@5 rank 1 · b@6 · a@7 deleted · a@8
 	for name, f := range map[string]alter{
 		"revision zero":                  described(func(m *mvcc.SnapshotMeta) { m.Revision = 0 }),
@@ -99,6 +101,10 @@ func TestLoaderRefuses(t *testing.T) {
 		"compacted below -1":             described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = -2 }),
 		"compacted later":                described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = 6 }),
 		"compacted earlier":              described(func(m *mvcc.SnapshotMeta) { m.CompactRevision = 3 }),
+		"raised below zero":              described(func(m *mvcc.SnapshotMeta) { m.Raised = -1 }),
+		"raised beyond the compaction":   described(func(m *mvcc.SnapshotMeta) { m.Raised = 9 }),
+		"a record at the raise":          described(func(m *mvcc.SnapshotMeta) { m.Raised = 4 }),
+		"times since the future":         described(func(m *mvcc.SnapshotMeta) { m.TimedSince = mvcc.TimeMark{Revision: 9, Time: 10} }),
 		"more keys than records":         described(func(m *mvcc.SnapshotMeta) { m.Keys = 7 }),
 		"too many keys":                  described(func(m *mvcc.SnapshotMeta) { m.Keys, m.Records = 1<<40, 1<<41 }),
 		"a key without records":          described(func(m *mvcc.SnapshotMeta) { m.Keys = 4 }),
@@ -115,6 +121,8 @@ func TestLoaderRefuses(t *testing.T) {
 		"revision negative":              record(0, func(r *mvcc.Record) { r.Revision.Sub = -1 }),
 		"value changed":                  record(5, func(r *mvcc.Record) { r.Value = []byte("x") }),
 		"lease changed":                  record(5, func(r *mvcc.Record) { r.Lease = 1 }),
+		"a time before any was recorded": record(2, func(r *mvcc.Record) { r.Attribution.Time = 10 }),
+		"a user without a time":          record(2, func(r *mvcc.Record) { r.Attribution.User = "alice" }),
 		"version skipped":                record(3, func(r *mvcc.Record) { r.Version = 3 }),
 		"version negative":               record(3, func(r *mvcc.Record) { r.Version = -1 }),
 		"create revision changed":        record(3, func(r *mvcc.Record) { r.CreateRevision = 2 }),
@@ -139,12 +147,46 @@ func TestLoaderRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m, r := meta, append([]mvcc.Record(nil), recs...)
 			r = f(&m, r)
-			for n := range 4 {
-				if _, err := loadBy(n+1, m, r, mvcc.Options{}); !errors.Is(err, mvcc.ErrBadSnapshot) {
-					t.Errorf("got %v, %d at a time", err, n+1)
-				}
+			wantRefused(t, m, r)
+			if !slices.Contains(needHash, name) {
+				m.Live = liveHashOf(m, r)
+				wantRefused(t, m, r)
 			}
 		})
+	}
+}
+
+// wantRefused checks that the snapshot is refused, whether its records are loaded singly or in parts.
+func wantRefused(t *testing.T, meta mvcc.SnapshotMeta, recs []mvcc.Record) {
+	t.Helper()
+	for n := range 4 {
+		if _, err := loadBy(n+1, meta, recs, mvcc.Options{}); !errors.Is(err, mvcc.ErrBadSnapshot) {
+			t.Errorf("got %v, %d at a time", err, n+1)
+		}
+	}
+}
+
+// Revisions must increase across the whole snapshot, wherever a part begins or ends.
+func TestLoaderRefusesDisorderAcrossParts(t *testing.T) {
+	const count = 6
+	var ordered []mvcc.Record
+	for rank := range uint64(count) {
+		rev := int64(2 + rank)
+		ordered = append(ordered, mvcc.Record{Rank: rank, Key: []byte{'a' + byte(rank)}, Revision: mvcc.Revision{Main: rev}, CreateRevision: rev, Version: 1})
+	}
+	meta := mvcc.SnapshotMeta{Revision: 1 + count, CompactRevision: -1, Keys: count, Records: count}
+	meta.Live = liveHashOf(meta, ordered) // the state hash doesn't depend on the order
+	for size := 1; size <= count; size++ {
+		if _, err := loadBy(size, meta, ordered, mvcc.Options{}); err != nil {
+			t.Fatalf("in order, %d at a time: %v", size, err)
+		}
+		for i := 1; i < count; i++ {
+			swapped := slices.Clone(ordered)
+			slices.Reverse(swapped[i-1 : i+1])
+			if _, err := loadBy(size, meta, swapped, mvcc.Options{}); !errors.Is(err, mvcc.ErrBadSnapshot) {
+				t.Errorf("records %d and %d swapped, %d at a time: got %v", i-1, i, size, err)
+			}
+		}
 	}
 }
 

@@ -50,6 +50,8 @@ func TestConflictIsNeverMerged(t *testing.T) {
 		"the leader lacks a committed term":   {Message{Prev: EntryID{1, 20}}, true},
 		"term 2 had another leader":           {Message{Prev: EntryID{2, 9}, Stamp: 56}, true},
 		"that leader's first entry":           {Message{Prev: EntryID{1, 4}, Stamp: 77, Entries: stamped(2, 5, 56)}, true},
+		"neither log has a stamp yet":         {Message{Prev: EntryID{1, 1}}, false},
+		"only the leader has a stamp yet":     {Message{Prev: EntryID{1, 1}, Stamp: 88}, true},
 		"a snapshot that continues the log":   {Message{Snapshot: snapshot(Stamp{2, 77}, Stamp{5, 55}, Stamp{9, 66})}, false},
 		"a snapshot of a fork":                {Message{Snapshot: snapshot(Stamp{2, 77}, Stamp{5, 55}, Stamp{8, 66})}, true},
 		"a snapshot that lacks term 2":        {Message{Snapshot: snapshot(Stamp{2, 77}, Stamp{20, 66})}, true},

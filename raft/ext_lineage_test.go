@@ -161,3 +161,27 @@ func TestFounderForgetsLostCommit(t *testing.T) {
 	n.Campaign()
 	wantRole(t, n, PreCandidate, "a report of an empty disk")
 }
+
+// Only a committed full voter, on the disk that the configuration lists, contributes fully to the fault tolerance.
+func TestStatusVotes(t *testing.T) {
+	const listedDisk, otherDisk = 101, 201
+	for name, c := range map[string]struct {
+		config Configuration
+		disk   Incarnation
+		want   bool
+	}{
+		"a voter":                 {conf("1v", "2v"), listedDisk, true},
+		"a voter on another disk": {conf("1v", "2v"), otherDisk, false},
+		"a learner":               {conf("1l", "2v"), listedDisk, false},
+		"not a member":            {conf("2v", "3v"), listedDisk, false},
+		"an old and new voter":    {conf("1b", "2v"), listedDisk, true},
+		"only a new voter":        {conf("1v", "2b"), listedDisk, false},
+		"only an old voter":       {conf("1o", "2b"), listedDisk, false},
+	} {
+		c.config.Members[0].Incarnation = listedDisk
+		s := Status{ID: 1, Incarnation: c.disk, Committed: ConfigAt{Config: c.config}}
+		if got := s.Votes(); got != c.want {
+			t.Errorf("%s: Votes is %t, want %t", name, got, c.want)
+		}
+	}
+}

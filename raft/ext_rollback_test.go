@@ -72,6 +72,20 @@ func TestAdmit(t *testing.T) {
 	}
 }
 
+// A peer that restarts repeatedly with the same disk has lost nothing. In a later term, its log may have any length.
+func TestRestartWithUnchangedDiskIsAccepted(t *testing.T) {
+	for _, disk := range []Epoch{{Term: 7, Last: 50}, {Term: 8, Last: 0}, {Term: 8, Last: 1}, {Term: 8, Last: 90}} {
+		n := remembering(t, mark2)
+		for boot := mark2.Boot + 1; boot <= mark2.Boot+3; boot++ {
+			epoch := Epoch{Boot: boot, Nonce: 100 + boot, Term: disk.Term, Last: disk.Last}
+			n.Receive(Message{Type: Announce, From: 2, To: 1, Incarnation: 102, Term: disk.Term, Epoch: epoch})
+			if sent := sentBy(n, Disown); len(sent) > 0 {
+				t.Errorf("the start %+v is rejected with %v", epoch, sent)
+			}
+		}
+	}
+}
+
 // TestMarksRise: what is remembered is what was durable there, and no more.
 func TestMarksRise(t *testing.T) {
 	life := Epoch{Boot: 1, Nonce: 5}

@@ -32,6 +32,25 @@ func TestBlockEndsAnywhereInARecord(t *testing.T) {
 	}
 }
 
+// An empty record is loaded like any other record, wherever it is in a block or a section.
+func TestEmptyRecordsAreLoaded(t *testing.T) {
+	const lengthBytes = 3 // of a record that nearly fills a block
+	empty, short := row{"kv", []byte{}}, row{"kv", []byte("x")}
+	for name, list := range map[string][]row{
+		"alone":                   {empty},
+		"first":                   {empty, short},
+		"last":                    {short, empty},
+		"at the end of a section": {short, empty, {"other", []byte("y")}},
+		"at the end of a block":   {{"kv", make([]byte, BlockBytes-lengthBytes-1)}, empty, short},
+		"at the start of a block": {{"kv", make([]byte, BlockBytes-lengthBytes)}, empty, short},
+	} {
+		got, err := tryLoad(t, fileOf(t, list))
+		if err := errors.Join(err, equalRows(got, list)); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // A Taker gets only whole records, and at least one. The finish functions run in file order, each after its work function.
 func TestLoadParts(t *testing.T) {
 	list := append(sampleRows(0), row{"large", make([]byte, 3*BlockBytes)}, row{"large", []byte("last")})

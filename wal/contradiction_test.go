@@ -113,3 +113,28 @@ func TestTableMustLeadFromPrevToLast(t *testing.T) {
 		}
 	}
 }
+
+// Correct checksums don't make a batch intact. If the table is invalid, the batch's entries count as lost.
+func TestBatchWithInvalidTableIsDamaged(t *testing.T) {
+	reserved := entry(2, 3, 10)
+	reserved.Type = rowConfig
+	for name, second := range map[string]raft.Entry{
+		"a decreasing term": entry(2, 2, 10),
+		"a repeated index":  entry(3, 3, 10),
+		"the reserved type": reserved,
+	} {
+		t.Run(name, func(t *testing.T) {
+			fs, o, l := emptyLog(t, 8)
+			first, third := entry(1, 3, 10), entry(3, 3, 10)
+			appendEntries(t, l, []raft.Entry{first})
+			forge(t, l, KindAppend, first.ID(), second, third)
+			forge(t, l, KindMark, third.ID())
+			fs.Kill()
+			_, _, err := Open(o)
+			corrupt, ok := errors.AsType[*CorruptError](err)
+			if !ok || len(corrupt.Faults) != 1 || corrupt.Faults[0].First != 2 || corrupt.Faults[0].Last != 3 {
+				t.Errorf("Open returned %v, want the loss of entries 2 to 3", err)
+			}
+		})
+	}
+}

@@ -115,7 +115,7 @@ func TestMisdirectedSegmentHeader(t *testing.T) {
 	must(t, l.Close())
 }
 
-// middleSegment is neither the oldest nor the newest segment of the logs that the next two tests write.
+// middleSegment is neither the oldest nor the newest segment of the logs that the next three tests write.
 const middleSegment = 3
 
 // segmentWriters has the incarnations that releases record in a segment's header.
@@ -130,6 +130,16 @@ func TestCopyOverOlderSegment(t *testing.T) {
 			relabel(t, fs, middleSegment, incarnation)
 			wantForeignSegment(t, fs)
 		})
+	}
+}
+
+// An operator must not take another log's segment for a part of this log, nor for an unused file that may be deleted.
+func TestListMarksSegmentOfAnotherLog(t *testing.T) {
+	fs := writeLog(t, testID, 4, 2, 100)
+	copyFileOver(t, writeLog(t, testID, 4, 2, 200), fs, segmentName(middleSegment))
+	relabel(t, fs, middleSegment, testID.Incarnation+1)
+	if rows := filesWithRole(t, fs, "unknown"); len(rows) != 1 || rows[0].Name != segmentName(middleSegment) {
+		t.Errorf("the unknown files are %+v, want only segment %d", rows, middleSegment)
 	}
 }
 

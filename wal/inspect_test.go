@@ -114,6 +114,20 @@ func TestListAfterLostLink(t *testing.T) {
 	}
 }
 
+// The next batch names only the last entry of a lost batch. Verify reports an unknown term as 0, and doesn't guess.
+func TestVerifyAfterLostFirstEntries(t *testing.T) {
+	for last, want := range map[raft.Index]raft.Term{1: 5, 2: 0, 3: 0} {
+		fs, _, l := emptyLog(t, 16)
+		lost := appendAt(t, l, entries(1, last, 5, 10))
+		appendEntries(t, l, entries(last+1, last+1, 5, 10))
+		must(t, l.Close())
+		loseBlock(t, fs, lost)
+		if report := must2(Verify(fs, testDir))(t); report.OK() || report.First != (raft.EntryID{Index: 1, Term: want}) {
+			t.Errorf("entries 1 to %d are lost: the first entry is %v, want term %d; the problem is %q", last, report.First, want, report.Problem)
+		}
+	}
+}
+
 func TestKindNames(t *testing.T) {
 	const want = "[kind(0) append truncate reset repair mark open kind(7)]"
 	if got := fmt.Sprint([]Kind{0, 1, 2, 3, 4, 5, 6, 7}); got != want {

@@ -165,6 +165,8 @@ func TestOverruleNeedsProof(t *testing.T) {
 		{"a wrong checksum", slices.Concat(own[:4], []raft.Entry{forged}), 0, hard},
 		{"a malformed configuration", slices.Concat(own[:4], []raft.Entry{malformedConfigAt(5, 4)}), 0, hard},
 		{"a later term", slices.Concat(own[:4], entries(5, 5, 4, 50)), 5, raft.HardState{Term: 4, Commit: 5}},
+		{"only up to a decreasing term", slices.Concat(own[:4], entries(5, 5, 4, 50), entries(6, 8, 3, 50)), 5, raft.HardState{Term: 4, Commit: 5}},
+		{"only up to a missing entry", slices.Concat(own[:4], entries(5, 5, 4, 50), entries(7, 8, 4, 50)), 5, raft.HardState{Term: 4, Commit: 5}},
 		{"an earlier term keeps the vote", slices.Concat(own[:4], entries(5, 8, 2, 50)), 5, raft.HardState{Term: 3, Vote: 2, Commit: 8}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -137,3 +137,28 @@ func TestPreallocationFailsAtEachSync(t *testing.T) {
 		}
 	}
 }
+
+// Discarded segments stay discarded, even if a later Compact asks to keep their entries before the jobs have run.
+func TestCompactNeverMovesTheStartBack(t *testing.T) {
+	const last = 12
+	used := usedDisk(t)
+	for name, discard := range map[string]func(*Log){
+		"a compaction": func(l *Log) { compactBefore(t, l, last+1) },
+		"a reset": func(l *Log) {
+			snapshot := raft.SnapshotMeta{Last: raft.EntryID{Index: 50, Term: 1}, Config: testInitial().Config}
+			must(t, l.Append(&raft.Persist{HardState: raft.HardState{Term: 1, Commit: 50}, Reset: &snapshot, MustSync: true}))
+		},
+	} {
+		for first := raft.Index(1); first <= last; first++ {
+			fs := used.Clone()
+			l, _ := mustOpen(t, testOptions(fs))
+			discard(l)
+			compactBefore(t, l, first)
+			must(t, l.RunJobs())
+			must(t, l.Close())
+			if segments := filesWithRole(t, fs, "segment"); len(segments) != 1 {
+				t.Errorf("after %s and a Compact that keeps entry %d, the log has %d segments, want 1", name, first, len(segments))
+			}
+		}
+	}
+}

@@ -180,3 +180,17 @@ func TestSuperblockIsReadableWithoutSegments(t *testing.T) {
 		t.Errorf("without the superblock: %d boots and the peers %+v", boots, got)
 	}
 }
+
+// A damaged log finds its peers through the superblock, which must therefore drop a configuration whose entry is truncated.
+func TestSuperblockFollowsTruncatedConfiguration(t *testing.T) {
+	for from, want := range map[raft.Index]raft.Configuration{1: testInitial().Config.Config, 2: testConfig(4), 3: testConfig(4), 4: testConfig(5)} {
+		fs, _, l := emptyLog(t, 16)
+		appendEntries(t, l, []raft.Entry{configAt(1, 1, testConfig(4)), entry(2, 1, 10), configAt(3, 1, testConfig(5)), entry(4, 1, 10)})
+		must(t, l.RunJobs())
+		must(t, l.Append(&raft.Persist{HardState: raft.HardState{Term: 2}, Truncate: from, Entries: entries(from, from, 2, 10), MustSync: true}))
+		must(t, l.RunJobs())
+		if got, _ := LastKnown(fs, testDir); !reflect.DeepEqual(got, want) {
+			t.Errorf("after a truncation from entry %d, the superblock has %d members, want %d", from, len(got.Members), len(want.Members))
+		}
+	}
+}
