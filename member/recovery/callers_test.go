@@ -133,3 +133,17 @@ func TestSoleFounderRecordsThatACallerSuppliedItsPeers(t *testing.T) {
 		t.Errorf("a start after the closing: %v", err)
 	}
 }
+
+// Only a member that knows no peer waits for callers. Any pause ends the start on this host.
+func TestMemberWithKnownPeerWaitsForNoCaller(t *testing.T) {
+	for _, others := range [][]string{{"http://n2"}, {"http://n2", "http://n3"}} {
+		host := readmittingHost{newRepairHost(t, []storedMember{committed(foundedLog(7))})}
+		started, err := Start(host, Settings{URLs: []string{"http://n1"}, Others: others, MayHavePeers: true}, repairConfig(wipedDisk(t), 1))
+		if err != nil {
+			t.Fatalf("with the peers %v: %v", others, err)
+		}
+		if err := started.Replica.Close(); err != nil || !started.Rejoined {
+			t.Errorf("with the peers %v: rejoined: %t; Close returned %v", others, started.Rejoined, err)
+		}
+	}
+}

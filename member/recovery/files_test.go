@@ -141,3 +141,49 @@ func TestFolderRecordYieldsToStartNote(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// Releases 0.9 and 0.10 record a start before they open the WAL, so the WAL may lack the last recorded start. That excuse
+// doesn't hold for the original WAL in the data directory if the recorded start had a separate WAL.
+func TestFolderRecordMayBeOneStartAhead(t *testing.T) {
+	for name, c := range map[string]struct {
+		dir, recordedWAL string // the WAL is in /data
+		ahead            uint64
+		outdated         bool
+	}{
+		"a separate WAL":                        {"/volume", "/data", 1, false},
+		"a separate WAL, two starts behind":     {"/volume", "/data", 2, true},
+		"a WAL beside the other files":          {"/data", walInData, 1, false},
+		"such a WAL, two starts behind":         {"/data", walInData, 2, true},
+		"a record without a WAL directory":      {"/data", "", 1, false},
+		"the original of a WAL that was copied": {"/data", "/fast", 1, true},
+	} {
+		for _, file := range []string{folderRecord, MovedRecord} {
+			fs := committed(foundedLog(7)).store(t, 1)
+			id, err := wal.Identify(fs, "/data")
+			record := startNote{Incarnation: id.Incarnation, Boot: wal.Boots(fs, "/data") + c.ahead, WALDir: c.recordedWAL}
+			if err := errors.Join(err, fs.MkdirAll(c.dir), SaveNote(fs, path.Join(c.dir, file), record)); err != nil {
+				t.Fatal(err)
+			}
+			if err := CheckFiles(fs, c.dir, "/data"); (err != nil) != c.outdated {
+				t.Errorf("%s, in %s: CheckFiles returned %v", name, file, err)
+			}
+		}
+	}
+}
+
+// A start note has the path only of a separate WAL, so that a data directory with its own WAL can be moved.
+func TestStartNoteNamesOnlyASeparateWAL(t *testing.T) {
+	for dir, separate := range map[string]bool{"/data": false, "/volume": true} {
+		cfg := repairConfig(committed(foundedLog(7)).store(t, 1), 1)
+		cfg.Dir = dir
+		cfg.LogDir = "/data"
+		started, err := Start(newRepairHost(t, nil), Settings{URLs: []string{"http://n1"}}, cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		starts := loadStarts(cfg.FS, dir, "/data")
+		if err := started.Close(); err != nil || len(starts) != 1 || (starts[0].WALDir != ".") != separate {
+			t.Errorf("files in %s: the notes are %+v; Close returned %v", dir, starts, err)
+		}
+	}
+}

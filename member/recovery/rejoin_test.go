@@ -123,6 +123,31 @@ func TestRemovedMemberExitsWithItsData(t *testing.T) {
 	checkOwnEntries(t, fs, damaged)
 }
 
+// Peers of another cluster will never readmit the member, so waiting for them is futile.
+func TestMemberOfAnotherClusterExitsWithItsData(t *testing.T) {
+	damaged := committed(foundedLog(7)).withBadEntry(4)
+	fs := damaged.store(t, 1)
+	host := quorumHost{newRepairHost(t, []storedMember{committed(foundedLog(8))})}
+	host.peers["http://n2"].cluster++
+	if _, err := Start(host, Settings{URLs: []string{"http://n1"}}, repairConfig(fs, 1)); !errors.Is(err, errOtherData) {
+		t.Errorf("Start returned %v, want %v", err, errOtherData)
+	}
+	checkOwnEntries(t, fs, damaged)
+}
+
+// Neither its own URL nor an empty address is a peer, so a sole member reports its damage instead of waiting for a repair.
+func TestSoleMemberWaitsForNoPeer(t *testing.T) {
+	for _, address := range []string{"http://n1", ""} {
+		config := boundConfig(7, raft.Lineage{ID: 7, Index: 1})
+		config.Members = config.Members[:1]
+		config.Members[0].Address = address
+		fs := committed(testLog{}.add(configEntry(1, config), 10)).withBadEntry(4).store(t, 1)
+		if _, err := newRepairHost(t, nil).start(fs); !errors.Is(err, wal.ErrCorrupt) || errors.Is(err, errStillWaiting) {
+			t.Errorf("with the address %q, Start returned %v", address, err)
+		}
+	}
+}
+
 // Without its note, a wiped member could bootstrap a second cluster at its next start.
 func TestWipedMemberReportsThatItCannotSaveItsNote(t *testing.T) {
 	fs := disk.NewMem()

@@ -47,6 +47,8 @@ type member struct {
 	healed Healed
 	// snapshotsBegun counts the snapshots that it began to write.
 	snapshotsBegun int
+	// saved lists the snapshots that the member has reported as durable.
+	saved []SavedSnapshot
 }
 
 func newCluster(t testing.TB, n int, tweak func(*Config)) *cluster {
@@ -156,6 +158,9 @@ func (m *member) step(ev Event) {
 		m.c.t.Logf("n%d %v", m.id, e)
 	}
 	m.found = append(m.found, out.Damage...)
+	if out.Saved != nil {
+		m.saved = append(m.saved, *out.Saved)
+	}
 	if out.Healed.Places > 0 {
 		m.healed = out.Healed
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/member/state"
+	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )
@@ -61,6 +62,30 @@ func TestOutvotedLeaderSendsNoSnapshot(t *testing.T) {
 	c.tick(100)
 	if len(senders) == 0 || slices.Contains(senders, leader.id) {
 		t.Errorf("member %d has diverged; snapshots come from %v, want only the next leader's", leader.id, senders)
+	}
+}
+
+// The verdict overtakes requests that wait for the apply actor. ErrDiverged promises that a request had no effect, so a
+// committed write must get an ambiguous error instead.
+func TestOutvotedMemberWithholdsResults(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	m := c.follower()
+	m.stall(ToApply)
+	put := m.begin(write(&mvcc.PutRequest{Key: []byte("k"), Value: []byte("v")}))
+	read := m.begin(&Request{Kind: Read})
+	c.tick(2)
+	if got := c.leader().get("k"); got != "v" {
+		t.Fatalf("the leader reads %q, want the committed write", got)
+	}
+	waiting := m.held
+	m.stall(ToLog) // the disk delays the exit
+	m.queue = append([]Event{DivergedEvent{At: raft.EntryID{Index: 1, Term: 1}}}, waiting...)
+	c.settle()
+	if reply := c.await(put); reply.Err != ErrStopped || reply.Result != nil {
+		t.Errorf("the write: %+v, want only %v", reply, ErrStopped)
+	}
+	if reply := c.await(read); reply.Err != ErrDiverged || reply.View != nil {
+		t.Errorf("the read: %+v, want only %v", reply, ErrDiverged)
 	}
 }
 

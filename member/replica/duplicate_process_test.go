@@ -35,3 +35,24 @@ func TestCopyEndsWithoutTrace(t *testing.T) {
 		t.Errorf("start %d after start %d and a copy's", got, starts)
 	}
 }
+
+// A duplicate process also exits if peers have contacted it. They may remember its boot number, so its start still counts.
+func TestContactedDuplicateExitsAndKeepsItsStart(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	m := c.follower()
+	boot := m.r.Recovered().Boot
+	c.cutOff(m)
+	for _, peer := range c.nodes {
+		if peer != m {
+			m.queue = append(m.queue, PeerRefusedEvent{Peer: peer.id, Other: "start 9 answers at http://other"})
+		}
+	}
+	c.tick(4 * m.config().ElectionTicks)
+	if !errors.Is(m.ended, ErrCopied) {
+		t.Fatalf("the process runs, or has ended with %v", m.ended)
+	}
+	m.start()
+	if got := m.r.Recovered().Boot; got != boot+1 {
+		t.Errorf("boot %d follows boot %d", got, boot)
+	}
+}

@@ -500,6 +500,28 @@ func TestFreeSpaceCountsTowardRoom(t *testing.T) {
 	m.awaitPut("c", "1")
 }
 
+// The spare segments make room for a snapshot, however little that snapshot lacks. They stay if the space is for the WAL
+// itself, or if they don't suffice.
+func TestSparesMakeRoomForSnapshot(t *testing.T) {
+	for missing, want := range map[int64]bool{0: false, 1: true, 64 << 10: true, 1 << 30: false} {
+		m := newMetered(t, 1, 0, func(cfg *Config) { cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = 256<<10, 0 })
+		for m.snapshotsBegun < 2 {
+			m.churn(4 * scaledPut)
+		}
+		spares := m.r.Log.Stats().Spares
+		m.still = func(ev Event) bool { _, done := ev.(reclaimedEvent); return done }
+		m.queue = append(m.queue, reclaimEvent{SnapshotBytes: missing})
+		m.c.tick(1)
+		if spares == 0 || len(m.held) != 1 {
+			t.Fatalf("%d spares and %d results", spares, len(m.held))
+		}
+		result, left := m.held[0].(reclaimedEvent), m.r.Log.Stats().Spares
+		if result.Freed != want || result.GaveUp || (left < spares) != want {
+			t.Errorf("%d bytes are missing: %d of %d spares are left; freed: %t, second copy given up: %t", missing, left, spares, result.Freed, result.GaveUp)
+		}
+	}
+}
+
 // withCatchUpLog returns a sole member with two snapshots, and a long log for followers.
 func withCatchUpLog(t *testing.T) *meteredMember {
 	m := newMetered(t, 1, 0, func(cfg *Config) { cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = 256<<10, 5000 })

@@ -1,11 +1,15 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/member/internal/fork"
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 func TestOnlyReplayProgressAreCounted(t *testing.T) {
@@ -41,5 +45,42 @@ func TestReplayAdvancesWithinCommand(t *testing.T) {
 	c.leader()
 	if n := m.r.ReplayProgress(); n < 25 {
 		t.Errorf("the replay advanced %d times for 110,000 keys, want at least 25", n)
+	}
+}
+
+// If the snapshot that the WAL names is lost, a complete log is replayed from entry 1, wherever that snapshot ended.
+func TestWholeLogIsReplayedWithoutItsSnapshot(t *testing.T) {
+	for last := raft.Index(1); last <= 3; last++ {
+		c := newCluster(t, 1, nil)
+		m := c.leader()
+		m.putMany("k", 3)
+		m.crash()
+		m.nameMissingSnapshot(last)
+		m.start()
+		if named, loaded := m.r.Recovered().Snapshot.Last, m.r.Core.Snapshot(); named.Index != last || loaded.Index != 0 {
+			t.Fatalf("the WAL names the lost snapshot %v, and the member starts after %v", named, loaded)
+		}
+		if _, revision := c.leader().versionOf("k2"); revision != 4 {
+			t.Errorf("without snapshot %d, the revision is %d after three puts", last, revision)
+		}
+	}
+}
+
+// nameMissingSnapshot makes a stopped member's WAL name a snapshot that has no file. The WAL keeps all entries.
+func (m *member) nameMissingSnapshot(last raft.Index) {
+	m.c.t.Helper()
+	cfg := m.config()
+	log, rec, err := wal.Open(walOptions(&cfg))
+	if err != nil {
+		m.c.t.Fatal(err)
+	}
+	meta := raft.SnapshotMeta{Last: raft.EntryID{Term: fork.TermAt(rec, last), Index: last}, Config: rec.Snapshot.Config}
+	for _, config := range rec.Configs {
+		if config.At.Index <= last {
+			meta.Config = config
+		}
+	}
+	if err := errors.Join(log.Compact(meta, 1), log.RunJobs(), log.Close()); err != nil {
+		m.c.t.Fatal(err)
 	}
 }

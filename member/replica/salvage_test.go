@@ -155,6 +155,31 @@ func TestSalvageCompletesARemoval(t *testing.T) {
 	}
 }
 
+// In the new cluster, every other member that voted or was about to vote joins as a future voter. A learner stays a learner.
+func TestSalvageKeepsEachMembersRole(t *testing.T) {
+	const voter, joining, learner raft.NodeID = 2, 4, 5
+	c := newCluster(t, 3, nil)
+	for _, id := range []raft.NodeID{joining, learner} {
+		change := MemberChange{Op: AddMember, ID: id, URLs: []string{fmt.Sprint("http://n", id)}, Learner: id == learner, LearnersMax: 2}
+		via := c.leader()
+		c.join()
+		if r := via.ask(changeMember(change)); r.Err != nil {
+			t.Fatal(r.Err)
+		}
+	}
+	c.tick(5)
+	m := c.node(1)
+	m.crash()
+	m.salvage()
+	m.start()
+	config := m.r.Core.Raft().Status().Config.Config
+	for id, joins := range map[raft.NodeID]bool{voter: true, joining: true, learner: false} {
+		if got, listed := config.Find(id); !listed || got.Voter || got.Joining != joins {
+			t.Errorf("member %d is listed as %+v, want Joining = %t", id, got, joins)
+		}
+	}
+}
+
 // An intact entry of an unknown format may hold writes. Neither a member nor a salvage may skip that entry.
 func TestEntryOfUnknownFormatIsNotSkipped(t *testing.T) {
 	m := newCluster(t, 1, nil).leader()

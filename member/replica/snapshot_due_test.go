@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/member/internal/snapshotpolicy"
@@ -200,5 +201,20 @@ func TestOrdinaryWritesAddLittleWork(t *testing.T) {
 	}
 	if work, changes := f.a.state.Work()*snapshotpolicy.BytesPerWork, f.a.changes(); work > changes/2 {
 		t.Errorf("the work counts as %d bytes, want at most half of the %d bytes of changes", work, changes)
+	}
+}
+
+// The driver is told of each snapshot once, with the file's name and size, and the reason for the snapshot.
+func TestSavedSnapshotIsReported(t *testing.T) {
+	m := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotLogBytesMin = 32 << 10 }).leader()
+	for m.snapshotsBegun < 2 {
+		m.putMany("k", 1)
+	}
+	var want []SavedSnapshot
+	for _, file := range m.snapshots() {
+		want = append(want, SavedSnapshot{Last: file.Last, Bytes: file.Size, Reason: "interval"})
+	}
+	if len(want) != 2 || !slices.Equal(m.saved, want) {
+		t.Errorf("reported %+v, want %+v", m.saved, want)
 	}
 }

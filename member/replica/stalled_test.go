@@ -3,6 +3,9 @@ package replica
 import (
 	"fmt"
 	"testing"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
 )
 
 // stall makes one of a member's actors stand still, and returns how it goes on.
@@ -63,5 +66,27 @@ func TestStalledStateMachine(t *testing.T) {
 	}
 	for range 5 * most {
 		l.get("k")
+	}
+}
+
+// A follower that lags because of the network has no write in flight. Its disk is not to blame, so its requests wait.
+func TestLaggingFollowerWithIdleDiskIsNotStranded(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	l, f := c.leader(), c.follower()
+	c.deliver = func(_, to raft.NodeID, frame transport.Frame) int {
+		if m, err := transport.DecodeMessage(frame.Payload); to == f.id && frame.Kind == transport.KindRaft && err == nil && m.Type == raft.AppendEntries {
+			return 0
+		}
+		return 1
+	}
+	l.mustPut("k", "v")
+	read := f.begin(&Request{Kind: Read})
+	c.tick(3 * f.config().ElectionTicks)
+	if f.r.Core.Stranded() || *read != nil {
+		t.Fatalf("stranded: %t; the read has the reply %+v", f.r.Core.Stranded(), *read)
+	}
+	c.deliver = nil
+	if reply := c.await(read); reply.Err != nil {
+		t.Errorf("after the entries have arrived: %v", reply.Err)
 	}
 }

@@ -499,3 +499,23 @@ func FuzzRequestID(f *testing.F) {
 		}
 	})
 }
+
+// The functions that classify an encoded body agree with the body's type. An empty body has no type.
+func TestBodyIsClassifiedWithoutDecoding(t *testing.T) {
+	classes := func(data []byte) [4]bool {
+		return [4]bool{IsLeaseGrant(data), IsLeaseRevoke(data), IsLeaseCheckpoint(data), IsAuthChange(data)}
+	}
+	if got := classes(nil); got != [4]bool{} {
+		t.Errorf("an empty body has the classes %v", got)
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		body := bodyGen(t)
+		_, grant := body.(*LeaseGrantRequest)
+		_, revoke := body.(*LeaseRevokeRequest)
+		_, checkpoint := body.(*LeaseCheckpointRequest)
+		_, change := body.(auth.Change)
+		if got, want := classes(AppendBody(nil, body)), [4]bool{grant, revoke, checkpoint, change}; got != want {
+			t.Fatalf("%T has the classes %v, want %v", body, got, want)
+		}
+	})
+}
