@@ -128,7 +128,7 @@ func quietPlan(s *Scenario) Plan {
 	p := serverPlan()
 	p.Seed = s.Seed
 	p.Nodes = s.Nodes
-	p.Converge = 60*second
+	p.Converge = 60 * second
 	p.OutageMean = second
 	p.Net = NetKnobs{DelayMin: 100, DelayMean: 100, ChunkBytes: 64 << 10, ChunkMicros: 100}
 	p.Disk, p.Load = DiskKnobs{SyncMean: 200}, quietLoad()
