@@ -163,14 +163,14 @@ func (l *Log) nextSuper() superblock {
 }
 
 // superWritten is called once the superblock s is durable. The segments before s.start are then no longer
-// needed, and are queued for recycling. If compaction has advanced the log's start during the write,
-// superWritten schedules another write.
+// needed, and are queued for recycling. If compaction has advanced the log's start during the write, or
+// the newest configuration has changed, superWritten schedules another write.
 func (l *Log) superWritten(s superblock) {
 	start := l.super.start
 	l.super = s
 	l.state.hard = mergeHard(l.state.hard, s.durable.Hard)
 	l.super.start = max(start, s.start)
-	l.due.super = l.due.super || l.super.start != s.start
+	l.due.super = l.due.super || l.super.start != s.start || s.active.At != l.activeConfig().At
 	for len(l.segments) > 1 && l.segments[0].seq < s.start {
 		l.retire(0, 1)
 	}

@@ -194,3 +194,19 @@ func TestSuperblockFollowsTruncatedConfiguration(t *testing.T) {
 		}
 	}
 }
+
+// The truncation may also come while the job that writes the configuration is still running.
+func TestSuperblockDropsConfigurationTruncatedDuringItsWrite(t *testing.T) {
+	fs, _, l := emptyLog(t, 16)
+	must(t, l.RunJobs())
+	appendEntries(t, l, []raft.Entry{configAt(1, 1, testConfig(5))})
+	job := l.Job()
+	must(t, l.Append(&raft.Persist{HardState: raft.HardState{Term: 2}, Truncate: 1, Entries: entries(1, 1, 2, 10), MustSync: true}))
+	for !job.Step() {
+	}
+	must(t, l.Finish(job))
+	must(t, l.RunJobs())
+	if got, _ := LastKnown(fs, testDir); !reflect.DeepEqual(got, testInitial().Config.Config) {
+		t.Errorf("the superblock has %d members, want the initial configuration", len(got.Members))
+	}
+}
