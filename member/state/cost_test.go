@@ -35,7 +35,7 @@ func TestCostOfRangeGrowsOnlyWithReadKeys(t *testing.T) {
 	}
 }
 
-// An operation pays for its keys wherever it stands in a transaction, both in the estimate and after it has run.
+// An operation pays for its keys at any position in a transaction, both in the estimate and after it has run.
 func TestCostOfOperationCountsInEveryBranch(t *testing.T) {
 	success := func(op mvcc.Op) *mvcc.TxnRequest { return &mvcc.TxnRequest{Success: []mvcc.Op{op}} }
 	failure := func(op mvcc.Op) *mvcc.TxnRequest {
