@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/server/api/historypb"
 )
@@ -41,6 +42,7 @@ type Query struct {
 	Match       func(key string) bool // nil: every key of the ranges
 	After, UpTo int64                 // the revisions above After, and up to UpTo (0: the latest)
 	Limit       int                   // 0: all
+	BytesMax    int                   // 0: no limit. After more bytes, the list has gaps, and More is set.
 	KeysOnly    bool
 	Previous    bool
 	Progress    func(events int) // may be nil
@@ -88,7 +90,7 @@ func (s Store) pagedHistory(ctx context.Context, keys Range, q Query) (*History,
 	if q.Limit > 0 {
 		r.Limit = int64(min(q.Limit, pageKeysMax)) + 1
 	}
-	for {
+	for size := 0; ; {
 		page, err := callHistory(ctx, s, historypb.HistoryClient.Changes, r)
 		if err != nil {
 			return nil, s.explainPage(ctx, err, keys, r)
@@ -101,6 +103,10 @@ func (s Store) pagedHistory(ctx context.Context, keys Range, q Query) (*History,
 			}
 		}
 		if !page.More || q.Limit > 0 && len(h.Events) > q.Limit {
+			return h, nil
+		}
+		if size += proto.Size(page); q.BytesMax > 0 && size > q.BytesMax {
+			h.More = true
 			return h, nil
 		}
 		last := page.Changes[len(page.Changes)-1].Kv

@@ -14,8 +14,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
@@ -156,12 +154,7 @@ func TestMomentOfSeveralRanges(t *testing.T) {
 }
 
 func TestWithoutTheHistoryService(t *testing.T) {
-	f := start(t).intercepted(func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-		if strings.HasPrefix(method, "/holdfast.") {
-			return status.Error(codes.Unimplemented, "unknown service")
-		}
-		return call(ctx, method, request, reply, conn, opts...)
-	})
+	f := start(t).withoutHistory()
 	for _, key := range []string{"a", "b", "a", "b", "a"} {
 		f.put(key, key)
 	}

@@ -114,11 +114,15 @@ func (p *Plan) add(c Change, leased bool) {
 
 func newPlan() *Plan { return &Plan{UnchangedIn: map[Scope]int{}, held: map[string]bool{}} }
 
-// plan plans to make the selection, as of revision at, equal to wanted.
-func (s Store) plan(ctx context.Context, keys Selection, at int64, wanted source, leased bool) (*Plan, error) {
+// plan plans to make the selection, as of revision at, equal to wanted. If keeps is not nil, the keys that it selects
+// are missing from wanted, and are wanted as they are.
+func (s Store) plan(ctx context.Context, keys Selection, at int64, wanted source, keeps func(key string) bool, leased bool) (*Plan, error) {
 	p, current := newPlan(), s.cursor(keys, at)
 	found, changed := map[Scope]bool{}, map[Scope]bool{}
 	err := join(ctx, current.next, wanted, func(c Change) error {
+		if keeps != nil && keeps(c.Key) {
+			c.New = c.Old
+		}
 		before := len(p.Changes)
 		p.add(c, leased)
 		for _, scope := range current.keys.scopesOf(c.Key) {
@@ -157,14 +161,21 @@ func (s Store) PlanRollback(ctx context.Context, keys Selection, to, at int64, l
 		return nil, fmt.Errorf("revision %d is invalid: revisions start at 1", to)
 	}
 	return planner(func(ctx context.Context, at int64) (*Plan, error) {
-		return s.plan(ctx, keys, at, s.cursor(keys, to).next, leased)
+		few, err := s.fewChanges(ctx, keys, to, at)
+		if err != nil {
+			return nil, err
+		}
+		if few != nil { // one scan remains, which finds the unchanged keys and their leases
+			return s.plan(ctx, keys, few.revision, few.before(), few.omits, leased)
+		}
+		return s.plan(ctx, keys, at, s.cursor(keys, to).next, nil, leased)
 	}).run(ctx, at)
 }
 
 // PlanRestore plans to make the selection equal to entries, which must be sorted and within the selection.
 func (s Store) PlanRestore(ctx context.Context, keys Selection, entries []Entry, leased bool) (*Plan, error) {
 	return planner(func(ctx context.Context, at int64) (*Plan, error) {
-		return s.plan(ctx, keys, at, sourceOf(entries), leased)
+		return s.plan(ctx, keys, at, sourceOf(entries), nil, leased)
 	}).run(ctx, 0)
 }
 
@@ -186,7 +197,7 @@ func (s Store) PlanImportAt(ctx context.Context, entries []Entry, prune *Scope, 
 	}
 	return planner(func(ctx context.Context, at int64) (*Plan, error) {
 		if prune != nil {
-			return s.plan(ctx, Selection{*prune}, at, sourceOf(entries), leased)
+			return s.plan(ctx, Selection{*prune}, at, sourceOf(entries), nil, leased)
 		}
 		found, rev, err := s.lookUp(ctx, keys, at)
 		if err != nil {

@@ -176,8 +176,15 @@ func (c Change) OnlyGainsLease() bool {
 // Diff calls each, in key order, for the keys whose existence or value differs between two revisions, and for the keys
 // that have only gained a lease. It returns the second revision, which is the latest if to is 0.
 func (s Store) Diff(ctx context.Context, keys Selection, from, to int64, each func(Change) error) (int64, error) {
+	few, err := s.fewChanges(ctx, keys, from, to)
+	if err != nil {
+		return 0, err
+	}
+	if few != nil {
+		return few.revision, diff(ctx, few.before(), few.after(), each)
+	}
 	after := s.cursor(keys, to)
-	err := diff(ctx, s.cursor(keys, from).next, after.next, each)
+	err = diff(ctx, s.cursor(keys, from).next, after.next, each)
 	return after.rev, err
 }
 
