@@ -27,7 +27,8 @@
 //   - disks: no member has set its data aside, since no injected fault loses a synced write.
 //
 // All rounds run on the same cluster, and each begins by reading the keys and revision that the previous round left. A
-// run also fails if a member exits unexpectedly, or if the cluster doesn't recover within two minutes.
+// run also fails if a member exits without a disk fault, if a member rejects a read because another client is slow, or if
+// the cluster doesn't recover within two minutes.
 //
 // # How faults are injected
 //
@@ -68,9 +69,13 @@
 // those, and replays its failures exactly. A torture failure comes with the history, the members' logs, and a seed that
 // repeats the requests and faults but not their timing.
 //
+// The checks have three gaps. A new member that reaches no peer may exit, and is restarted. A write that timed out in a
+// round's last 30 seconds may take effect in the next round. And no disk fills up during a member's startup.
+//
 // # Validating the checks
 //
-// `holdfast torture --binary bin/etcd` runs everything except the disk faults against etcd, and must pass. `holdfast
-// torture --faults killall,powerloss -- --unsafe-no-fsync` must fail. check_test.go violates each guarantee in a small
+// `holdfast torture --binary bin/etcd` runs everything except the disk faults against etcd, and must pass the safety
+// checks. That run can exit with code 10 if etcd takes more than 15 s to stop. `holdfast torture --faults
+// killall,powerloss -- --unsafe-no-fsync` must fail, with code 11 or 12. check_test.go violates each guarantee in a small
 // recorded history, and verifies that the matching check fails.
 package torture

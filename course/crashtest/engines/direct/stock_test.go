@@ -70,7 +70,7 @@ func TestPogrebKeepsDeletedKeys(t *testing.T) {
 			return
 		}
 	}
-	t.Error("every deleted key is gone; update docs/lab/crashtest.md")
+	t.Error("every deleted key is gone; update course/crashtest/engines/README.md")
 }
 
 // onRealDisk replays a failure on a real copy of its image. The result is nil if the engine keeps its guarantees.
