@@ -26,17 +26,15 @@ overrides it. The container image sets such variables. A member with TLS setting
 A variable can't remove security that the file demands; only a flag can. The start is refused if a variable turns off the file's
 ~client-cert-auth~, or adds a plaintext URL to listeners for which the file has TLS URLs, or TLS settings and no URL.
 
-Holdfast never repairs the [file's text](text-files.md#the-configuration-file). Typographic quotation marks around a value, special
-spaces and indentation with tabs are errors that name the line.
+Holdfast never repairs the file's text, but refuses [misleading characters](text-files.md#the-configuration-file), such as typographic quotation marks.
 
 Several URLs are one string with commas, also in the file, and each URL needs a scheme and a port. As in etcd, a tilde in a path
 is an ordinary character, and doesn't mean the home directory; a path that begins with a directory of that name causes a warning.
 
-Settings are etcd 3.7's and behave as in etcd, unless they are marked:
+etcd lacks the settings of the section [Holdfast](#holdfast). The others are etcd 3.7's, and behave as in etcd unless they are marked:
 
 | Mark | Meaning |
 |---|---|
-| **Holdfast only** | etcd has no such setting. |
 | **Differs** | Holdfast implements the closest equivalent. |
 | **No effect** | Accepted so that etcd's configurations work unchanged, but ignored. |
 | **Refused** | Any value other than the default is an error. |
@@ -49,7 +47,11 @@ func configurationPage() string {
 	for _, r := range New().rows {
 		if r.group != group {
 			group = r.group
-			fmt.Fprintf(&b, "\n## %s\n%s", group, reference.Header("Flag and variable", "Default", "Description"))
+			fmt.Fprintf(&b, "\n## %s\n", group)
+			if group == Ours {
+				b.WriteString("\nOnly Holdfast has these settings.\n")
+			}
+			b.WriteString(reference.Header("Flag and variable", "Default", "Description"))
 		}
 		b.WriteString(reference.Row(settingNames(r), reference.Code(r.shownDefault()), settingDescription(r)))
 	}
@@ -73,27 +75,40 @@ func settingDescription(r *row) string {
 	if mark := map[Class]string{Adapted: "Differs", Inert: "No effect", Refused: "Refused"}[r.Class]; mark != "" {
 		text += fmt.Sprintf(" **%s:** %s.", mark, reference.Prose(r.Why))
 	}
-	if r.group == Ours {
-		text = "**Holdfast only.** " + text
-	}
 	return strings.TrimSpace(text)
 }
 
+// writeFormerNames writes one row for all flags that are treated alike.
 func writeFormerNames(b *strings.Builder) {
 	b.WriteString("\n## Flags of older etcd versions\n\nHoldfast also accepts these flags of etcd 3.6 and earlier.\n")
-	b.WriteString(reference.Header("Flag", "Treated as"))
+	b.WriteString(reference.Header("Flags", "Treated as"))
+	var treatments []string
+	flags := map[string][]string{}
 	for _, f := range formerNames() {
-		now := reference.Code("--" + f.now)
-		switch {
-		case f.name == "": // only a key in the file
+		if f.name == "" { // only a key in the file
 			continue
-		case f.now == "":
-			now = "**No effect:** " + reference.Prose(f.why) + "."
-		case f.now == f.name:
-			now = "the file's key " + reference.Code(f.now)
-		case f.gate != "":
-			now = reference.Code("--" + f.now + "=" + f.gate + "=…")
 		}
-		b.WriteString(reference.Row(reference.Code("--"+f.name), now))
+		text := treatment(f)
+		if flags[text] == nil {
+			treatments = append(treatments, text)
+		}
+		flags[text] = append(flags[text], reference.Code("--"+f.name))
 	}
+	for _, text := range treatments {
+		b.WriteString(reference.Row(strings.Join(flags[text], ", "), text))
+	}
+}
+
+func treatment(f former) string {
+	switch {
+	case f.now == "":
+		return "**No effect:** " + reference.Prose(f.why) + "."
+	case f.now == f.name:
+		return "the file's key of the same name"
+	case f.name == "experimental-"+f.now:
+		return "the same flag without `experimental-`"
+	case f.gate != "":
+		return reference.Code("--" + f.now + "=" + f.gate + "=…")
+	}
+	return reference.Code("--" + f.now)
 }

@@ -29,8 +29,8 @@ const commandsIntroduction = `# Command reference
 
 Without a command, ~holdfast~ runs [~holdfast serve~](#holdfast-serve); [configuration.md](configuration.md) lists the
 server's settings. ~holdfast --help~ lists the daily commands, and ~holdfast help all~ every command.
-~holdfast COMMAND --help~ prints the same text as this page, and ~holdfast completion SHELL~ prints a
-completion script for bash, zsh, fish or powershell. A flag that many commands share is described once, and linked from the others.
+~holdfast COMMAND --help~ prints a command's whole text, and ~holdfast completion SHELL~ prints a
+completion script for bash, zsh, fish or powershell. A flag or a paragraph that commands share is on this page once, and linked from the other commands.
 
 At a terminal, the help is wrapped to the terminal's width, and only names the [connection flags](#connection-flags), which
 ~holdfast help connection~ describes. In a pipe, each flag has one line. ~holdfast help exit-codes~ prints the [exit codes](#exit-codes).
@@ -76,22 +76,22 @@ func commandsPage(root *cobra.Command, exitCodes string) string {
 	new(conn.Flags).Bind(shared)
 	b.WriteString(strings.ReplaceAll(connectionIntroduction, "~", "`"))
 	writeFlags(&b, flagRows(shared))
-	var commands []*cobra.Command
-	repeated := commandsByFlag{}
-	visit(root, func(cmd *cobra.Command) {
-		if cmd == root {
-			return
-		}
-		commands = append(commands, cmd)
-		rows, _ := ownFlagRows(cmd, flagRows(shared))
-		for _, row := range rows {
-			repeated[row] = append(repeated[row], cmd)
-		}
-	})
+	commands := subcommands(root)
+	repeated := findRepeats(commands, flagRows(shared))
 	for _, cmd := range commands {
 		writeCommand(&b, cmd, flagRows(shared), repeated)
 	}
 	return b.String()
+}
+
+// subcommands returns all commands below root, in the page's order.
+func subcommands(root *cobra.Command) (commands []*cobra.Command) {
+	visit(root, func(cmd *cobra.Command) {
+		if cmd != root {
+			commands = append(commands, cmd)
+		}
+	})
+	return commands
 }
 
 func writeIndex(b *strings.Builder, root *cobra.Command) {
@@ -131,28 +131,28 @@ func writeExitCodes(b *strings.Builder, help string) {
 	}
 }
 
-func writeCommand(b *strings.Builder, cmd *cobra.Command, shared []string, repeated commandsByFlag) {
+func writeCommand(b *strings.Builder, cmd *cobra.Command, shared []string, repeated repeats) {
 	level, parent := "##", cmd.Parent()
 	if parent.HasParent() {
 		level = "###"
 	}
 	fmt.Fprintf(b, "\n%s %s\n", level, cmd.CommandPath())
-	if cmd.Long == "" || cmd.Long == parent.Long {
-		fmt.Fprintf(b, "\n%s.\n", reference.Prose(cmd.Short))
-	} else {
-		writeDescription(b, cmd.Long)
+	description, sentences := repeated.linkParagraphs(cmd)
+	writeDescription(b, description)
+	for _, sentence := range sentences {
+		fmt.Fprintf(b, "\n%s\n", sentence)
 	}
 	usage := "Usage: " + cmd.UseLine()
 	if cmd.Example != "" && cmd.Example != parent.Example {
 		usage += "\n\nExamples:\n" + cmd.Example
 	}
 	fmt.Fprintf(b, "\n```text\n%s\n```\n", usage)
-	rows, connects := ownFlagRows(cmd, shared)
-	rows, links := repeated.link(cmd, rows)
+	rows, connectionLink := ownFlagRows(cmd, shared)
+	rows, links := repeated.linkFlags(cmd, rows)
 	writeFlags(b, rows)
 	switch {
-	case connects:
-		links = append(links, "the [connection flags](#connection-flags)")
+	case connectionLink != "":
+		links = append(links, connectionLink)
 	case cmd.DisableFlagParsing:
 		links = append(links, "all [server settings](configuration.md)")
 	}
@@ -161,34 +161,29 @@ func writeCommand(b *strings.Builder, cmd *cobra.Command, shared []string, repea
 	}
 }
 
-// ownFlagRows omits the shared connection flags, if the command has all of them.
-func ownFlagRows(cmd *cobra.Command, shared []string) (rows []string, connects bool) {
-	rows = flagRows(cmd)
-	own := slices.DeleteFunc(slices.Clone(rows), func(row string) bool { return slices.Contains(shared, row) })
-	if len(rows)-len(own) == len(shared) {
-		return own, true
+// paragraphs returns a command's description, or its summary if it has no description of its own.
+func paragraphs(cmd *cobra.Command) []string {
+	if cmd.Long == "" || cmd.Long == cmd.Parent().Long {
+		return []string{cmd.Short + "."}
 	}
-	return rows, false
+	return strings.Split(cmd.Long, "\n\n")
 }
 
-// repeatsMax is the number of commands that may repeat a flag's row. Beyond it, only the first command has the row.
-const repeatsMax = 3
+// flagName finds a row's flag, with its shorthand. test/scripts recognizes a command with JSON output by "`-o, --output".
+var flagName = regexp.MustCompile(`(-\w, )?--[\w-]+`)
 
-// commandsByFlag lists the commands that have each row of a table of flags, in the page's order.
-type commandsByFlag map[string][]*cobra.Command
-
-// link replaces the rows that an earlier command describes by links to that command.
-func (c commandsByFlag) link(cmd *cobra.Command, rows []string) (kept, links []string) {
-	for _, row := range rows {
-		commands := c[row]
-		if len(commands) <= repeatsMax || commands[0] == cmd {
-			kept = append(kept, row)
-			continue
-		}
-		name := strings.Split(row, "`")[1]
-		links = append(links, fmt.Sprintf("[`%s`](%s)", name, anchor(commands[0])))
+// ownFlagRows replaces the shared connection flags by a link, if the command lacks at most one of them.
+func ownFlagRows(cmd *cobra.Command, shared []string) (rows []string, link string) {
+	rows = flagRows(cmd)
+	absent := slices.DeleteFunc(slices.Clone(shared), func(row string) bool { return slices.Contains(rows, row) })
+	if len(absent) > 1 {
+		return rows, ""
 	}
-	return kept, links
+	link = "the [connection flags](#connection-flags)"
+	if len(absent) == 1 {
+		link += " except " + reference.Code(flagName.FindString(absent[0]))
+	}
+	return slices.DeleteFunc(rows, func(row string) bool { return slices.Contains(shared, row) }), link
 }
 
 // enumerate joins items as in "a, b and c".
@@ -201,8 +196,8 @@ func enumerate(items []string) string {
 }
 
 // writeDescription keeps the layout of paragraphs that have indented lines.
-func writeDescription(b *strings.Builder, text string) {
-	for paragraph := range strings.SplitSeq(text, "\n\n") {
+func writeDescription(b *strings.Builder, description []string) {
+	for _, paragraph := range description {
 		if strings.Contains("\n"+paragraph, "\n ") {
 			fmt.Fprintf(b, "\n```text\n%s\n```\n", paragraph)
 		} else {
