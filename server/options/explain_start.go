@@ -34,7 +34,11 @@ func (s *Set) Explain(err error) error {
 	case len(remedies) > 0 && len(others) > 0: // a service's unit tends to set several variables
 		remedies = append(remedies, "the file is also overridden by "+strings.Join(others, ", "))
 	case len(remedies) == 0 && len(keys) > 0:
-		remedies = append(remedies, fmt.Sprintf("correct %s in %s, or remove a key that the member doesn't need", strings.Join(keys, " or "), s.File))
+		remedy := fmt.Sprintf("correct %s in %s", strings.Join(keys, " or "), s.File)
+		if !strings.Contains(strings.Join(keys, " "), "crl-file") { // without its list, the member admits revoked certificates
+			remedy += ", or remove a key that the member doesn't need"
+		}
+		remedies = append(remedies, remedy)
 	}
 	separator := "; "
 	if strings.Contains(message, "\n") { // the last line may be a command to copy

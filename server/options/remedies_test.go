@@ -77,3 +77,15 @@ func TestExplainNamesOnlyTheSettingsAtFault(t *testing.T) {
 		}
 	}
 }
+
+// Without its revocation list, a member would start, and admit the revoked certificates.
+func TestExplainKeepsARevocationList(t *testing.T) {
+	s, err := parse(t, "", "", "client-crl-file: /revoked.crl\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := s.Explain(errors.New("/revoked.crl is damaged")).Error()
+	if !strings.Contains(got, "correct client-crl-file") || strings.Contains(got, "remove") {
+		t.Errorf("got %q, want the correction as the only remedy", got)
+	}
+}

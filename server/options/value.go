@@ -169,7 +169,7 @@ func urls(f field[string], except ...string) binder {
 }
 
 // syncPolicy binds a flag that accepts only durable sync policies. The unsafe policy has its own flag, whose name is a
-// warning. The other one has a name that warns.
+// warning.
 func syncPolicy(f field[wal.Policy]) binder {
 	return func(fs *flag.FlagSet, c *server.Config, name string) { fs.Var((*policyValue)(f(c)), name, "") }
 }

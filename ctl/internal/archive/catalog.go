@@ -436,7 +436,7 @@ func (a *Archive) Err() error {
 	}
 	if len(a.Damage()) == 0 {
 		if newer := a.newerFiles(); len(newer) > 0 {
-			return fmt.Errorf("%s: run the command with the release of the follower and the members.%s", newer[0], a.restorable())
+			return fmt.Errorf("%s: run the command with the members' release.%s", newer[0], a.restorable())
 		}
 		return nil
 	}

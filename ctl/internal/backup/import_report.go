@@ -36,8 +36,23 @@ type importReport struct {
 func reportImport(cmd *cobra.Command, cfg server.Config, got offline.Imported) importReport {
 	r := describeImport(cfg, got)
 	r.Warnings = append(r.Warnings, r.obstacles(cfg, got)...)
+	if err := checkServing(cfg); err != nil {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the data is usable, but the member would not start with these settings: %v", err))
+	}
 	r.printWarnings(cmd)
 	return r
+}
+
+// checkServing checks the settings for clients, which an installation ignores. Without client URLs it checks nothing,
+// because a job may inherit only a part of the member's settings.
+func checkServing(cfg server.Config) error {
+	preset := server.DefaultConfig()
+	if cfg.ListenClientURLs == preset.ListenClientURLs {
+		return nil
+	}
+	preset.ListenClientURLs, preset.ListenClientHTTPURLs = cfg.ListenClientURLs, cfg.ListenClientHTTPURLs
+	preset.AdvertiseClientURLs, preset.ClientTLS = cfg.AdvertiseClientURLs, cfg.ClientTLS
+	return preset.Check()
 }
 
 func describeImport(cfg server.Config, got offline.Imported) importReport {

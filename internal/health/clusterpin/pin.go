@@ -30,9 +30,9 @@ const (
 	askTimeout = 2 * time.Second
 	// firstSurveyTimeout is how long silent endpoints can delay the first connection.
 	firstSurveyTimeout = time.Second
-	// answerEpoch is how long an ID is reused, so that many short connections don't each cost a question. No member
+	// idLifetime is how long an ID is reused, so that many short connections don't each cost a question. No member
 	// stops and no other member starts within that time.
-	answerEpoch = 100 * time.Millisecond
+	idLifetime = 100 * time.Millisecond
 	// pendingPause separates the questions to a member that is starting, for which all of its clients may be waiting.
 	pendingPause = 250 * time.Millisecond
 	// observeDelay spares a sole endpoint the question of a command that ends soon, and limits a proxy's questions.
@@ -211,7 +211,7 @@ func (p *Pin) ask(ctx context.Context, address string) (string, error) {
 	var life time.Duration
 	switch {
 	case err == nil:
-		life = answerEpoch
+		life = idLifetime
 	case a.cluster == "" && errors.Is(err, errRejected):
 		life = refusalPause
 	}

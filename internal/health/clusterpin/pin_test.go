@@ -79,7 +79,7 @@ func (w *world) pin() *Pin {
 // used checks the last endpoint first, and returns "+" for each endpoint that passes and "x" for each other endpoint.
 func used(t *testing.T, p *Pin) (result string) {
 	for i := range slices.Backward(p.Endpoints()) {
-		time.Sleep(answerEpoch)
+		time.Sleep(idLifetime)
 		if p.Check(t.Context(), strconv.Itoa(i)) == nil {
 			result = "+" + result
 		} else {
