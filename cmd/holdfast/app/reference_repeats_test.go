@@ -26,8 +26,6 @@ var subjects = map[string]string{
 	"OLD and NEW are whole keys":          "names that end with a slash",
 	"To copy all keys with a prefix":      "the renaming of a prefix",
 	"The data comes from the first of":    "the choice of a member, with and without a quorum",
-	"--sync-method makes Holdfast's WAL":  "the values of `--sync-method`",
-	"The members run as separate":         "how the members run",
 }
 
 // TestSubjectsAreShared finds the subjects that a change to a help text has left behind.
@@ -47,7 +45,7 @@ func TestSubjectsAreShared(t *testing.T) {
 
 func findRepeats(commands []*cobra.Command, connectionRows []string) repeats {
 	r := repeats{}
-	for _, cmd := range commands {
+	for _, cmd := range slices.DeleteFunc(slices.Clone(commands), inLaboratory) {
 		rows, _ := ownFlagRows(cmd, connectionRows)
 		for _, text := range append(rows, paragraphs(cmd)...) {
 			r[text] = append(r[text], cmd)

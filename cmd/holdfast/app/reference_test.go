@@ -31,6 +31,7 @@ Without a command, ~holdfast~ runs [~holdfast serve~](#holdfast-serve); [configu
 server's settings. ~holdfast --help~ lists the daily commands, and ~holdfast help all~ every command.
 ~holdfast COMMAND --help~ prints a command's whole text, and ~holdfast completion SHELL~ prints a
 completion script for bash, zsh, fish or powershell. A flag or a paragraph that commands share is on this page once, and linked from the other commands.
+For the commands of simulation, testing and benchmarks, this page has only a summary and examples. [The laboratory's guides](../lab/README.md) explain those commands, and ~--help~ lists their flags.
 
 At a terminal, the help is wrapped to the terminal's width, and only names the [connection flags](#connection-flags), which
 ~holdfast help connection~ describes. In a pipe, each flag has one line. ~holdfast help exit-codes~ prints the [exit codes](#exit-codes).
@@ -132,21 +133,22 @@ func writeExitCodes(b *strings.Builder, help string) {
 }
 
 func writeCommand(b *strings.Builder, cmd *cobra.Command, shared []string, repeated repeats) {
-	level, parent := "##", cmd.Parent()
-	if parent.HasParent() {
+	level := "##"
+	if cmd.Parent().HasParent() {
 		level = "###"
 	}
 	fmt.Fprintf(b, "\n%s %s\n", level, cmd.CommandPath())
+	if inLaboratory(cmd) {
+		writeDescription(b, summary(cmd))
+		writeUsage(b, cmd)
+		return
+	}
 	description, sentences := repeated.linkParagraphs(cmd)
 	writeDescription(b, description)
 	for _, sentence := range sentences {
 		fmt.Fprintf(b, "\n%s\n", sentence)
 	}
-	usage := "Usage: " + cmd.UseLine()
-	if cmd.Example != "" && cmd.Example != parent.Example {
-		usage += "\n\nExamples:\n" + cmd.Example
-	}
-	fmt.Fprintf(b, "\n```text\n%s\n```\n", usage)
+	writeUsage(b, cmd)
 	rows, connectionLink := ownFlagRows(cmd, shared)
 	rows, links := repeated.linkFlags(cmd, rows)
 	writeFlags(b, rows)
@@ -159,6 +161,31 @@ func writeCommand(b *strings.Builder, cmd *cobra.Command, shared []string, repea
 	if len(links) > 0 {
 		fmt.Fprintf(b, "\nAccepts %s.\n", enumerate(links))
 	}
+}
+
+// inLaboratory reports whether the guides of docs/lab describe a command.
+func inLaboratory(cmd *cobra.Command) bool {
+	for cmd.Parent().HasParent() {
+		cmd = cmd.Parent()
+	}
+	return cmd.GroupID == "Simulation and testing" || cmd.GroupID == "Benchmarks"
+}
+
+// summary returns the first paragraph of a command's description, with the list that the paragraph may introduce.
+func summary(cmd *cobra.Command) []string {
+	all := paragraphs(cmd)
+	if strings.HasSuffix(all[0], ":") {
+		return all[:2]
+	}
+	return all[:1]
+}
+
+func writeUsage(b *strings.Builder, cmd *cobra.Command) {
+	usage := "Usage: " + cmd.UseLine()
+	if cmd.Example != "" && cmd.Example != cmd.Parent().Example {
+		usage += "\n\nExamples:\n" + cmd.Example
+	}
+	fmt.Fprintf(b, "\n```text\n%s\n```\n", usage)
 }
 
 // paragraphs returns a command's description, or its summary if it has no description of its own.
