@@ -234,6 +234,9 @@ func (p *plan) checkMembers(revoke []string) error {
 	case len(running) > 1:
 		return fmt.Errorf("%s have new addresses, but running members must move one at a time: change one address in %s; "+
 			"if the old machines are lost, add --revoke %s", strings.Join(running, " and "), p.path(descriptionFile), strings.Join(running, ","))
+	case len(running) == 1 && len(moved) > 1 && 2*len(moved) >= len(p.members):
+		return fmt.Errorf("without the lost machines, the cluster would have no quorum while %s moves: first change only the addresses of the lost machines in %s",
+			running[0], p.path(descriptionFile))
 	}
 	return nil
 }

@@ -207,6 +207,26 @@ func TestChangesOfMembers(t *testing.T) {
 	}
 }
 
+// A removal precedes a move, so the remaining member alone is no quorum.
+func TestMoveTogetherWithARemoval(t *testing.T) {
+	w := founded(t)
+	w.edit("  n2: 10.0.0.2\n  n3: 10.0.0.3", "  n3: 10.0.0.7")
+	w.says(w.init(initFlags{}), "member remove n2", "member update n3", "root@10.0.0.3 systemctl disable", "Copy the data of n3", "!member replace")
+}
+
+func TestMoveTogetherWithALostMachine(t *testing.T) {
+	lost := initFlags{revoke: []string{"n2"}}
+	three := founded(t)
+	three.edit("10.0.0.2\n  n3: 10.0.0.3", "10.0.0.6\n  n3: 10.0.0.7")
+	three.refuse("no quorum while n3 moves", lost)
+
+	five := newWorkstation(t)
+	five.init(initFlags{}, slices.Concat(founders, []string{"n4=10.0.0.4", "n5=10.0.0.5"})...)
+	five.remove(permitDir)
+	five.edit("10.0.0.2\n  n3: 10.0.0.3", "10.0.0.6\n  n3: 10.0.0.7")
+	five.says(five.init(lost), "member replace n2", "member replace n3")
+}
+
 // TestPastedSteps runs the first printed step in a shell, with programs that only log their arguments.
 func TestPastedSteps(t *testing.T) {
 	const ssh = `ssh() { shift; echo "$*"; }; `

@@ -195,11 +195,11 @@ func (p *plan) addRemoval(r *report, old member) {
 const withoutAdvice = " >/dev/null"
 
 // addMove lets a member rejoin at its new address. With fewer than three members, the others are no quorum, so the
-// member announces its address first and keeps its data.
+// member announces its address first and keeps its data. The description's members count, because removals precede the move.
 func (p *plan) addMove(r, afterwards *report, old, m member) {
 	stop, start := "ssh root@"+old.Host+" systemctl disable --now holdfast", "ssh root@"+m.Host+" systemctl enable --now holdfast"
 	url := cli.Quoted(m.peerURL())
-	if len(p.last.Members) >= 3 {
+	if len(p.members) >= 3 {
 		r.then("Once the other members have a quorum without the old "+m.Name+", stop it. If its machine is lost, make sure that it stays off.", stop)
 		afterwards.then("Announce the new address of "+m.Name+", and start the member.", p.asAdmin("member replace %s --peer-urls %s --wait=false", m.Name, url)+withoutAdvice, start)
 		return
