@@ -22,7 +22,13 @@ type File struct {
 // staged is a file whose content is complete under a temporary name.
 type staged struct {
 	path, temporary string
-	backup          string // a temporary copy of the previous file; empty if the file is new
+	backup          string      // a temporary copy of the previous file; empty if the file is new
+	dir             fs.FileInfo // the directory of the previous file; nil if the file is new
+}
+
+// sameEntry is [SamePath] without system calls, because WriteAll compares each pair of files.
+func (s staged) sameEntry(other staged) bool {
+	return s.dir != nil && other.dir != nil && filepath.Base(s.path) == filepath.Base(other.path) && os.SameFile(s.dir, other.dir)
 }
 
 // WriteAll replaces all the files, in their order, or after an error none of them. An existing file
@@ -39,7 +45,7 @@ func WriteAll(files []File) error {
 		if err := all[i].prepare(f); err != nil {
 			return fmt.Errorf("cannot write %s, so no file was changed: %w", f.Path, err)
 		}
-		if same := slices.IndexFunc(all[:i], func(s staged) bool { return SamePath(s.path, f.Path) }); same >= 0 {
+		if same := slices.IndexFunc(all[:i], all[i].sameEntry); same >= 0 {
 			return fmt.Errorf("%s and %s are the same file, but need different contents: replace the link with a copy", files[same].Path, f.Path)
 		}
 	}
@@ -87,6 +93,9 @@ func (s *staged) prepare(f File) (err error) {
 	}
 	if !info.Mode().IsRegular() {
 		return errors.New("it is not a regular file")
+	}
+	if s.dir, err = os.Stat(filepath.Dir(s.path)); err != nil {
+		return err
 	}
 	previous, err := os.ReadFile(s.path)
 	if err != nil {

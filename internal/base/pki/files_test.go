@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -43,6 +44,29 @@ func TestWriteAllLeavesNoTemporaryFile(t *testing.T) {
 		if names, _ := filepath.Glob("*"); !slices.Equal(names, []string{"a", "b"}) {
 			t.Errorf("after %s, the directory has %v", second, names)
 		}
+	}
+}
+
+// Each lookup of a path allocates, so the allocations show whether WriteAll looks up the paths of each pair of files.
+func TestWriteAllGrowsLinearly(t *testing.T) {
+	t.Chdir(t.TempDir())
+	allocationsPerFile := func(count int) float64 {
+		var files []File
+		for i := range count {
+			dir := strconv.Itoa(i)
+			if err := os.MkdirAll(dir, 0o700); err != nil {
+				t.Fatal(err)
+			}
+			files = append(files, File{filepath.Join(dir, "ca.crt"), nil, 0o600})
+		}
+		return testing.AllocsPerRun(1, func() {
+			if err := WriteAll(files); err != nil {
+				t.Fatal(err)
+			}
+		}) / float64(count)
+	}
+	if few, many := allocationsPerFile(4), allocationsPerFile(32); many > 1.5*few {
+		t.Errorf("a file takes %.0f allocations among 4 files, but %.0f among 32", few, many)
 	}
 }
 
