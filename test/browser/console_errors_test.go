@@ -22,6 +22,7 @@ func TestConsoleErrorsEnd(t *testing.T) {
 	c.run(emulation.SetFocusEmulationEnabled(true), chromedp.Navigate(address))
 	c.open("key", consoleKey)
 	t.Run("corrected JSON", c.step((*consoleTest).correctedJSON))
+	t.Run("invalid name", c.step((*consoleTest).invalidName))
 	t.Run("lost response", c.step((*consoleTest).lostResponse))
 	t.Run("outage", c.step((*consoleTest).outage))
 	t.Run("full store", c.step((*consoleTest).fullStore))
@@ -45,6 +46,15 @@ func (c *consoleTest) correctedJSON() {
 	c.shows("#verdict", "Valid JSON")
 	c.holds("#problem", "!e")
 	c.click("#discard")
+}
+
+// invalidName selects a key with a lone backslash. The mistake concerns only the key's panel, so the page stays live.
+func (c *consoleTest) invalidName() {
+	c.open("key", `C:\dir`)
+	c.shows("#facts", "a backslash must be followed")
+	c.awaitPolls()
+	c.shows("#fresh", "Live")
+	c.open("key", consoleKey)
 }
 
 // saveWithoutResponse confirms the edit, and loses the response. The page can't read the key until the test calls reconnect.

@@ -170,7 +170,8 @@ func currentRevision(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return pulse{revision, c.access, q.Revision > 0 && c.compacted(ctx, q.Key, q.Revision), c.timed(ctx, q.Key)}, nil
+	selected, _ := unescape(q.Selected) // an invalid name gives "", and must not fail the poll
+	return pulse{revision, c.access, q.Revision > 0 && c.compacted(ctx, key(selected), q.Revision), c.timed(ctx, key(selected))}, nil
 }
 
 // compacted reports whether a revision is known to be compacted. A compaction doesn't change the store's revision, so only

@@ -67,6 +67,7 @@ type request struct {
 	Revision int64  `json:"revision"` // to read at, or to roll back to; 0 is the current revision
 	Since    int64  `json:"since"`    // the older revision of a diff, or the last revision whose changes the page has
 	Point    string `json:"point"`    // a revision, a time, or a duration ago
+	Selected string `json:"selected"` // the page's key or folder in a poll; still escaped, because the user may have mistyped the name
 	Seen     int64  `json:"seen"`     // the revision on which the user based a change
 	Leased   bool   `json:"leased"`   // a rollback, an export or an import includes keys with leases
 	Steps    bool   `json:"steps"`    // the user accepts a rollback or an import in several transactions

@@ -104,7 +104,7 @@ let shown = Date.now(); // when the page last became visible; a hidden page does
 
 async function readPulse() {
   const began = Date.now(), past = [...tasks].filter(task => task.oldest).sort((a, b) => a.oldest - b.oldest).at(0);
-  const {revision, access, compacted, timed} = await call("revision", {key: route().key, revision: past?.oldest});
+  const {revision, access, compacted, timed} = await call("revision", {selected: route().key, revision: past?.oldest});
   Object.assign(live, {revision, access, timed, servedAt: began});
   if (past && compacted) past.oldest = 0;
   if (compacted || trouble) upheavals++;
