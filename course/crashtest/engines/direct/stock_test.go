@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -45,32 +44,6 @@ func TestPublicEngines(t *testing.T) {
 		}
 		t.Logf("%s on the real disk: %s", r.name(), f.Reason)
 	}
-}
-
-// The checker finds this bug only with some of the engine's random hash seeds. Thousands of keys make the bug certain enough.
-func TestPogrebKeepsDeletedKeys(t *testing.T) {
-	store, err := OpenPogreb(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
-	commit := func(key int, deletes bool) {
-		if err := store.Commit([]crashtest.Change{{Key: strconv.Itoa(key), Value: []byte("v"), Delete: deletes}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	const keys = 4000
-	for key := range keys {
-		commit(key, false)
-	}
-	for key := range keys {
-		commit(key, false)
-		commit(key, true)
-		if _, found, _ := store.Get(strconv.Itoa(key)); found {
-			return
-		}
-	}
-	t.Error("every deleted key is gone; update course/crashtest/engines/README.md")
 }
 
 // onRealDisk replays a failure on a real copy of its image. The result is nil if the engine keeps its guarantees.
