@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -73,14 +75,14 @@ func explore(t *testing.T, holdfast string, args ...string) string {
 
 var chromium = sync.OnceValues(func() (context.Context, error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.Flag("disable-dev-shm-usage", true),
-		chromedp.WSURLReadTimeout(2*time.Minute))
+		chromedp.StartTimeout(2*time.Minute))
 	if name := os.Getenv("HOLDFAST_BROWSER"); name != "" {
 		options = append(options, chromedp.ExecPath(name))
 	}
 	allocated, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, end := chromedp.NewContext(allocated)
 	stopBrowser = func() { end(); stop() }
-	return ctx, chromedp.Run(ctx)
+	return ctx, chromedp.Do(ctx)
 })
 
 // page opens a tab. An exception in a script fails the test.
@@ -90,28 +92,69 @@ func page(t *testing.T) context.Context {
 	if err != nil {
 		t.Fatalf("%v\nInstall Chromium (Debian: apt-get install chromium), or set HOLDFAST_BROWSER to its path.", err)
 	}
-	ctx, end := chromedp.NewContext(browser)
+	ctx, end := chromedp.NewContext(browser, chromedp.WithNewWindow(false)) // so that a new tab hides the earlier tabs
 	t.Cleanup(end)
 	ctx, end = context.WithTimeout(ctx, 15*time.Minute)
 	t.Cleanup(end)
-	chromedp.ListenTarget(ctx, func(event any) {
+	listen(t, ctx, func(event any) {
 		if e, ok := event.(*runtime.EventExceptionThrown); ok {
-			t.Errorf("the page: %v", e.ExceptionDetails)
+			t.Errorf("the page: %v", &chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails})
 		}
 	})
-	do(t, ctx, cdppage.BringToFront()) // a tab in the background draws no frames
+	do(t, ctx, send(cdppage.BringToFront, cdp.Empty{})) // a tab in the background draws no frames
 	return ctx
 }
 
-func do(t *testing.T, ctx context.Context, actions ...chromedp.Action) {
+func do(t *testing.T, ctx context.Context, actions ...chromedp.Action[chromedp.Void]) {
 	t.Helper()
-	if err := chromedp.Run(ctx, actions...); err != nil {
+	if err := chromedp.Do(ctx, actions...); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func ask[T any](t *testing.T, ctx context.Context, script string) (value T) {
+// result returns the value of an action.
+func result[T any](t *testing.T, ctx context.Context, action chromedp.Action[T]) T {
 	t.Helper()
-	do(t, ctx, chromedp.Evaluate(script, &value, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
+	value, err := chromedp.Run(ctx, action)
+	if err != nil {
+		t.Fatal(err)
+	}
 	return value
+}
+
+// ask returns the value of a script, or of the script's promise.
+func ask[T any](t *testing.T, ctx context.Context, script string) T {
+	t.Helper()
+	return result(t, ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
+}
+
+// listen calls handle with each later event of the tab.
+func listen(t *testing.T, ctx context.Context, handle func(event any)) {
+	t.Helper()
+	if err := chromedp.Listen(ctx, handle); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// execute runs a script, and ignores the script's value.
+func execute(script string) chromedp.Action[chromedp.Void] {
+	return chromedp.Evaluate[chromedp.Void](script)
+}
+
+// send sends a command of the DevTools protocol that has no result.
+func send[P any](command cdp.Command[P, cdp.Empty], params P) chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
+		_, err := cdp.Call(ctx, target, command, params)
+		return err
+	})
+}
+
+// emulateMedia sets a feature that CSS media queries read.
+func emulateMedia(name, value string) chromedp.Action[chromedp.Void] {
+	return send(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: name, Value: value}}})
+}
+
+// emulateFocus makes the page behave as if its window had the focus.
+func emulateFocus() chromedp.Action[chromedp.Void] {
+	return send(emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 )
 
@@ -19,7 +18,7 @@ func TestConsoleErrorsEnd(t *testing.T) {
 	c.cluster.put(consoleKey, consoleValue(1))
 	address, _ := c.cluster.startConsole("--user", "root:secret")
 	c.resize(1200, 720, "light")
-	c.run(emulation.SetFocusEmulationEnabled(true), chromedp.Navigate(address))
+	c.run(emulateFocus(), chromedp.Navigate(address))
 	c.open("key", consoleKey)
 	t.Run("corrected JSON", c.step((*consoleTest).correctedJSON))
 	t.Run("invalid name", c.step((*consoleTest).invalidName))

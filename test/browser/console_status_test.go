@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/cdp"
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -48,7 +49,7 @@ func (c *consoleTest) returnToHiddenTab() {
 	c.eval("#fresh", `(window.hiddenAt = Date.now(), window.states = [],
 		new MutationObserver(() => states.push(e.textContent)).observe(e, {childList: true}))`)
 	c.holds("body", "Date.now() - hiddenAt > 4000")
-	c.run(cdppage.BringToFront())
+	c.run(send(cdppage.BringToFront, cdp.Empty{}))
 	c.holds("body", `!document.hidden && states.at(-1)?.startsWith("Live")`)
 	if first := c.eval("body", "states[0]"); first == "Stale" {
 		c.t.Errorf("the page returned with %s", c.eval("body", "states"))
@@ -92,7 +93,7 @@ func (c *consoleTest) importOptions() {
 	c.cluster.must(os.WriteFile(file, []byte("port: 80\n---\nport: 8080\n"), 0o600))
 	c.open("folder", "app/")
 	c.click("#import")
-	c.run(chromedp.SetUploadFiles("#file", []string{file}, chromedp.ByQuery))
+	c.run(chromedp.SetUploadFiles(chromedp.CSS("#file"), []string{file}))
 	c.shows("#dialog", "Choose one with --document N")
 	c.click("#reading summary")
 	c.bothWidths("import-options")

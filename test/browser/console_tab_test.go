@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -25,19 +24,18 @@ type consoleTab struct {
 	ctx context.Context
 }
 
-func (p consoleTab) run(actions ...chromedp.Action) {
+func (p consoleTab) run(actions ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	if err := chromedp.Run(p.ctx, actions...); err != nil {
+	if err := chromedp.Do(p.ctx, actions...); err != nil {
 		p.t.Fatal(err)
 	}
 }
 
 // eval evaluates an expression, in which e is the first visible element that matches the selector, or undefined.
-func (p consoleTab) eval(selector, expression string) (result string) {
+func (p consoleTab) eval(selector, expression string) string {
 	p.t.Helper()
 	quoted, _ := json.Marshal(selector) // a string
-	p.run(chromedp.Evaluate(fmt.Sprintf(`String((e => %s)([...document.querySelectorAll(%s)].find(e => e.checkVisibility())) ?? "")`, expression, quoted), &result))
-	return result
+	return ask[string](p.t, p.ctx, fmt.Sprintf(`String((e => %s)([...document.querySelectorAll(%s)].find(e => e.checkVisibility())) ?? "")`, expression, quoted))
 }
 
 func (p consoleTab) text(selector string) string {
@@ -78,9 +76,10 @@ func (p consoleTab) click(selector string) {
 func (p consoleTab) press(keys string) { p.t.Helper(); p.run(chromedp.KeyEvent(keys)) }
 
 // shortcut presses a character key. press would type the character even if the page prevents that.
-func (p consoleTab) shortcut(key string, modifiers input.Modifier) {
+func (p consoleTab) shortcut(key string, modifiers chromedp.Modifier) {
 	p.t.Helper()
-	p.run(input.DispatchKeyEvent(input.KeyRawDown).WithKey(key).WithModifiers(modifiers), input.DispatchKeyEvent(input.KeyUp).WithKey(key))
+	p.run(send(input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: kb.KeyRawDown, Key: key, Modifiers: int64(modifiers)}),
+		send(input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: kb.KeyUp, Key: key}))
 }
 
 // fill replaces the text of a field, as typing does.
@@ -91,7 +90,7 @@ func (p consoleTab) fill(selector, text string) {
 		p.press(kb.Backspace)
 		return
 	}
-	p.run(input.InsertText(text))
+	p.run(send(input.InsertText, input.InsertTextParams{Text: text}))
 }
 
 // open selects a key or a folder by its link.
@@ -107,7 +106,7 @@ func (p consoleTab) save() {
 	p.t.Helper()
 	consoleAwait(p.t, func() string {
 		p.holds("#value", "e && (e.focus(), true)")
-		p.shortcut("s", input.ModifierCtrl)
+		p.shortcut("s", chromedp.ModifierCtrl)
 		p.holds("#save", `e && e.textContent !== "Saving…"`)
 		p.eval("#review #confirm", "e?.click()")
 		return p.saveOutcome()
@@ -146,8 +145,7 @@ func (p consoleTab) confirm(label string, plan ...string) {
 
 func (p consoleTab) resize(width, height int64, scheme string) {
 	p.t.Helper()
-	p.run(emulation.SetDeviceMetricsOverride(width, height, 1, false),
-		emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}))
+	p.run(chromedp.EmulateViewport(width, height), emulateMedia("prefers-color-scheme", scheme))
 }
 
 func (p consoleTab) screenshot(name string) {
@@ -155,9 +153,8 @@ func (p consoleTab) screenshot(name string) {
 	if *consoleScreenshots == "" {
 		return
 	}
-	var image []byte
 	p.holds("#toast", "!e")
-	p.run(chromedp.FullScreenshot(&image, 100))
+	image := result(p.t, p.ctx, chromedp.FullScreenshot(100))
 	if err := os.WriteFile(filepath.Join(*consoleScreenshots, name+".png"), image, 0o644); err != nil {
 		p.t.Fatal(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -43,7 +42,7 @@ func TestConsoleTables(t *testing.T) {
 	c := &consoleTest{consoleTab: consoleTab{t, page(t)}, cluster: consoleStartCluster(t)}
 	address, _ := c.cluster.startConsole("--user", "root:secret")
 	c.resize(1200, 720, "light")
-	c.run(emulation.SetFocusEmulationEnabled(true), chromedp.Navigate(address))
+	c.run(emulateFocus(), chromedp.Navigate(address))
 	c.healthy()
 	c.manyLocks()
 	c.clients()

@@ -11,10 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/network"
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -47,7 +45,7 @@ func TestConsole(t *testing.T) {
 	address, _ := c.cluster.startConsole("--user", "alice:secret")
 	foreign := c.watchRequests(address)
 	c.resize(1200, 720, "light")
-	c.run(emulation.SetFocusEmulationEnabled(true), chromedp.Navigate(address))
+	c.run(emulateFocus(), chromedp.Navigate(address))
 
 	c.recentChanges()
 	c.browseByKeyboard()
@@ -84,7 +82,7 @@ func TestConsole(t *testing.T) {
 func (c *consoleTest) watchRequests(address string) func() []string {
 	var mu sync.Mutex
 	var foreign []string
-	chromedp.ListenTarget(c.ctx, func(event any) {
+	listen(c.t, c.ctx, func(event any) {
 		if e, ok := event.(*network.EventRequestWillBeSent); ok && !strings.HasPrefix(e.Request.URL, address) && !strings.HasPrefix(e.Request.URL, "data:") {
 			mu.Lock()
 			defer mu.Unlock()
@@ -116,7 +114,7 @@ func (c *consoleTest) recentChanges() {
 	c.bothWidths("recent")
 	c.click("#recent a")
 	c.shows("#history", "deleted", "created")
-	c.run(chromedp.Evaluate(`location.hash = ""`, nil), chromedp.Reload())
+	c.run(execute(`location.hash = ""`), chromedp.Reload())
 	c.resize(1200, 720, "light")
 }
 
@@ -142,7 +140,7 @@ func (c *consoleTest) browseByKeyboard() {
 	c.holds("#tree :focus", `e?.innerText === "dark-mode"`) // a live update keeps the focus
 
 	c.shortcut("/", 0)
-	c.run(input.InsertText("WEB."))
+	c.run(send(input.InsertText, input.InsertTextParams{Text: "WEB."}))
 	c.shows("#tree-note", "1 of 6 keys searched matches. The search is complete.")
 	c.press(kb.ArrowDown + kb.Enter)
 	c.shows("#value", consoleValue(2))
@@ -481,13 +479,11 @@ func (c *consoleTest) contentPolicy() {
 	var requests atomic.Int64
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
 	defer other.Close()
-	var refused []bool
-	c.run(chromedp.Evaluate(fmt.Sprintf(`Promise.allSettled([
+	refused := ask[[]bool](c.t, c.ctx, fmt.Sprintf(`Promise.allSettled([
 		(async () => document.createElement("p").innerHTML = "<b>")(),
 		fetch(%[1]q, {mode: "no-cors"}),
 		Object.assign(new Image(), {src: %[1]q}).decode(),
-	]).then(all => all.map(one => one.status === "rejected"))`, other.URL), &refused,
-		func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
+	]).then(all => all.map(one => one.status === "rejected"))`, other.URL))
 	if fmt.Sprint(refused) != "[true true true]" || requests.Load() > 0 {
 		c.t.Errorf("HTML, a request and an image were refused: %v; another server got %d requests", refused, requests.Load())
 	}

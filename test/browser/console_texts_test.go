@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -19,7 +18,7 @@ func TestConsoleTextsAndOffers(t *testing.T) {
 	c := &consoleTest{consoleTab: consoleTab{t, page(t)}, cluster: consoleStartCluster(t)}
 	address, _ := c.cluster.startConsole("--user", "root:secret")
 	c.resize(1200, 720, "light")
-	c.run(emulation.SetFocusEmulationEnabled(true), chromedp.Navigate(address))
+	c.run(emulateFocus(), chromedp.Navigate(address))
 	t.Run("empty store", c.step((*consoleTest).emptyStore))
 	t.Run("TTL", c.step((*consoleTest).exactTTL))
 	t.Run("compacted history", c.step((*consoleTest).compactedHistory))
@@ -121,7 +120,7 @@ func (c *consoleTest) deletingImport() {
 	c.open("folder", "app/site/")
 	c.click("#import")
 	c.click("#prune")
-	c.run(chromedp.SetUploadFiles("#file", []string{file}, chromedp.ByQuery))
+	c.run(chromedp.SetUploadFiles(chromedp.CSS("#file"), []string{file}))
 	c.shows("#confirm", "Delete 2 keys")
 	c.bothWidths("deleting-import")
 	c.confirm("Delete 2 keys", "The import deletes 2 keys")

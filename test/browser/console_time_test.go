@@ -44,7 +44,7 @@ func TestConsoleUndoByTime(t *testing.T) {
 
 	address, _ := c.cluster.startConsole("--user", "dev:secret")
 	c.resize(1200, 720, "light")
-	c.run(emulation.SetFocusEmulationEnabled(true), emulation.SetTimezoneOverride("Asia/Kathmandu"), chromedp.Navigate(address))
+	c.run(emulateFocus(), send(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Kathmandu"}), chromedp.Navigate(address))
 	c.shows("#recent li", "changed app/k", "wrong", "by "+importer, "with 49 other keys")
 	shown, err := time.ParseInLocation(time.DateTime, c.text("#recent time"), browserZone)
 	if err != nil || shown.Before(before) || shown.After(after) {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/browser"
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -23,7 +22,7 @@ func TestConsoleFirstScreen(t *testing.T) {
 	c.cluster.put("other/key", "1")
 	address, _ := c.cluster.startConsole("--user", "root:secret")
 	c.resize(1200, 720, "light")
-	c.run(emulation.SetFocusEmulationEnabled(true), chromedp.Navigate(address))
+	c.run(emulateFocus(), chromedp.Navigate(address))
 	c.shows("#tree", "/ 3", "prod/ 2", "staging/ 1", "other/ 1")
 	c.shows("#condition.good", "Healthy")
 	c.foldedChanges()
@@ -71,7 +70,7 @@ func (c *consoleTest) supersededChanges() {
 // exportFolder returns the downloaded file, which must equal the command's output.
 func (c *consoleTest) exportFolder() string {
 	dir := c.t.TempDir()
-	c.run(browser.SetDownloadBehavior(browser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(dir))
+	c.run(send(browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir}))
 	c.open("folder", "/prod/")
 	c.click("#export")
 	c.holds("#format", `e && (e.value = "yaml", e.dispatchEvent(new Event("change", {bubbles: true})))`)
@@ -93,7 +92,7 @@ func (c *consoleTest) importFile(file string) {
 	c.open("folder", "/staging/")
 	c.click("#import")
 	c.shows("#dialog", "Nothing is written until you confirm")
-	c.run(chromedp.SetUploadFiles("#file", []string{file}, chromedp.ByQuery))
+	c.run(chromedp.SetUploadFiles(chromedp.CSS("#file"), []string{file}))
 	c.shows("#dialog", "The import creates 2 keys", "Keys that the file lacks stay", "an export of /prod/, and its keys go to another folder")
 	c.screenshot("import-elsewhere")
 	c.shows("#dialog", "/staging/db/host", "/staging/motd", consoleMarkup)

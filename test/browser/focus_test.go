@@ -3,7 +3,6 @@ package browser
 import (
 	"testing"
 
-	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
 
@@ -30,7 +29,7 @@ func TestFocusStays(t *testing.T) {
 	p.tabTo("[data-key=member-3]")
 	p.show("#story=one-put&bug=10a")
 	stays("a new run", "[data-key=member-3]")
-	p.do(chromedp.Evaluate(`location.hash = "#story=none"`, nil))
+	p.do(execute(`location.hash = "#story=none"`))
 	p.await(query("#message.failed"))
 	p.press(kb.Enter)
 	stays("Close", "[data-key=member-3]")

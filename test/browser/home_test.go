@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -72,7 +71,7 @@ func TestHome(t *testing.T) {
 	p := open(t, address)
 	const atHome = `document.getElementById("home").checkVisibility() && !document.getElementById("run").checkVisibility() && !location.hash`
 	for _, size := range [][2]int64{{420, 800}, {1366, 768}} {
-		p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
+		p.do(chromedp.EmulateViewport(size[0], size[1]))
 		p.visit(address)
 		p.screenshot(fmt.Sprint("home-", size[0]))
 		p.listsTheLibrary()
@@ -98,12 +97,12 @@ func TestHome(t *testing.T) {
 			t.Errorf("at %v, the scenario opens with %q", size, text)
 		}
 		p.click("#next") // the address follows the playback, and must not replace that of the home page
-		p.do(chromedp.Evaluate("history.back()", nil))
+		p.do(execute("history.back()"))
 		p.await(atHome + fmt.Sprintf(" && scrollY === %v", scrolled))
 		p.press(kb.PageUp)
 		p.await(atHome + fmt.Sprintf(" && scrollY < %v", scrolled))
 	}
-	p.do(emulation.SetDeviceMetricsOverride(1024, 768, 1, false))
+	p.do(chromedp.EmulateViewport(1024, 768))
 	p.show("#story=wedge") // five members, and a long introduction
 	p.screenshot("scenario-1024")
 	if problem := ask[string](t, p.ctx, overflow); problem != "" {
@@ -118,7 +117,7 @@ func TestHome(t *testing.T) {
 // TestPlayReachesTheFault presses Play, and gives the page frames that are 100 ms apart, so that the machine's speed doesn't matter.
 func TestPlayReachesTheFault(t *testing.T) {
 	p := open(t, explore(t, binary(t)))
-	p.do(chromedp.Evaluate(`window.requestAnimationFrame = (f) => (window.nextFrame = f, 0); window.cancelAnimationFrame = () => { window.nextFrame = undefined; }; 0`, nil))
+	p.do(execute(`window.requestAnimationFrame = (f) => (window.nextFrame = f, 0); window.cancelAnimationFrame = () => { window.nextFrame = undefined; }; 0`))
 	for _, c := range []struct {
 		scenario, selector string
 		seconds            int
@@ -142,11 +141,11 @@ func TestPlayReachesTheFault(t *testing.T) {
 func TestNothingCoversTheSteps(t *testing.T) {
 	p := open(t, explore(t, binary(t)))
 	for _, c := range []struct{ lesson, phrase string }{{"figure-8", "Case (c)"}, {"compaction", "Compaction keeps"}} {
-		p.do(emulation.SetDeviceMetricsOverride(420, 800, 1, false))
+		p.do(chromedp.EmulateViewport(420, 800))
 		p.show("#story=" + c.lesson)
 		p.pageUntil(c.phrase)
 		p.screenshot("steps-" + c.lesson)
-		p.do(emulation.SetDeviceMetricsOverride(420, 300, 1, false))
+		p.do(chromedp.EmulateViewport(420, 300))
 		// Parts that ignore the pointer can still cover a button.
 		covers := ask[string](t, p.ctx, `(() => {
 			const style = document.head.appendChild(document.createElement("style"));

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -23,7 +22,7 @@ const (
 // awaitBuild is await for a condition that needs the compiler.
 func (p tab) awaitBuild(condition string) {
 	p.Helper()
-	p.do(chromedp.Poll("Boolean("+condition+")", nil, chromedp.WithPollingTimeout(0)))
+	p.do(chromedp.Poll[chromedp.Void]("Boolean("+condition+")", chromedp.WithPollingTimeout(0)))
 }
 
 func (p tab) suspects() []string {
@@ -38,7 +37,7 @@ func TestHunt(t *testing.T) {
 		t.Skip("builds Holdfast with a bug")
 	}
 	p := open(t, explore(t, binary(t)))
-	p.do(chromedp.Evaluate(sameHunt, nil), chromedp.MouseClickXY(p.center(query(startHunt))))
+	p.do(execute(sameHunt), chromedp.MouseClickXY(p.center(query(startHunt))))
 	p.awaitBuild(query("#suspects button, #message.failed"))
 	suspects := p.suspects()
 	p.screenshot("hunt")
@@ -54,7 +53,7 @@ func TestHunt(t *testing.T) {
 	p.visit(ask[string](t, p.ctx, "location.href"))
 	keeps("at a link")
 
-	p.do(chromedp.Evaluate(`document.querySelectorAll("#suspects button").forEach((b) => b.click())`, nil))
+	p.do(execute(`document.querySelectorAll("#suspects button").forEach((b) => b.click())`))
 	suspects = p.suspects()
 	if all := strings.Join(suspects, "\n"); strings.Count(all, "✓") != 1 || strings.Count(all, "✗") != 3 {
 		t.Fatalf("the suspects are marked as %s", all)
@@ -65,11 +64,11 @@ func TestHunt(t *testing.T) {
 	if got := p.text("#clock"); got != clock {
 		t.Errorf("the action has moved the cursor from %s to %s", clock, got)
 	}
-	p.do(chromedp.Evaluate("history.back()", nil))
+	p.do(execute("history.back()"))
 	p.await(loaded + " && !" + query("#done li"))
 	keeps("after Back")
 
-	p.do(chromedp.KeyEvent(kb.ArrowRight, chromedp.KeyModifiers(input.ModifierShift))) // to the failure
+	p.do(chromedp.KeyEvent(kb.ArrowRight, chromedp.KeyModifiers(chromedp.ModifierShift))) // to the failure
 	p.await(query("#verdict.failed"))
 	request := func(button string) string {
 		t.Helper()

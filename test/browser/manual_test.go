@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
 	"github.com/holdfast-db/holdfast/internal/base/release"
@@ -25,7 +24,7 @@ func TestManual(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := tab{t, page(t)}
-	p.do(emulation.SetDeviceMetricsOverride(420, 800, 1, false))
+	p.do(chromedp.EmulateViewport(420, 800))
 	visit := func(name string) {
 		p.do(chromedp.Navigate("file://" + site + "/" + name))
 		if p.is(`document.documentElement.scrollWidth > innerWidth`) {
@@ -39,7 +38,7 @@ func TestManual(t *testing.T) {
 	}
 
 	visit("docs/clients.html")
-	p.do(chromedp.Evaluate(`[...document.querySelectorAll(".tabbed-labels label")].find(e => e.textContent === "Python").click()`, nil))
+	p.do(execute(`[...document.querySelectorAll(".tabbed-labels label")].find(e => e.textContent === "Python").click()`))
 	p.await(`[...document.querySelectorAll(".tabbed-set > input:checked")].every(e => e.labels[0].textContent === "Python")`)
 
 	visit("index.html")
@@ -49,7 +48,7 @@ func TestManual(t *testing.T) {
 	const box = `[...document.body.children].find(e => e.shadowRoot)?.shadowRoot`
 	p.await(box + `?.querySelector("input")`)
 	for words, want := range map[string]string{"pagination": "clients.html#read-many-keys-in-pages", "datacenter": "sites.html", "add node": "members.html#add-a-member"} {
-		p.do(chromedp.Evaluate(`(e => { e.value = `+strconv.Quote(words)+`; e.dispatchEvent(new Event("input", {bubbles: true})) })(`+box+`.querySelector("input"))`, nil))
+		p.do(execute(`(e => { e.value = ` + strconv.Quote(words) + `; e.dispatchEvent(new Event("input", {bubbles: true})) })(` + box + `.querySelector("input"))`))
 		p.await(`[...` + box + `.querySelectorAll("[role=option]")].slice(0, 3).some(a => a.href.includes(` + strconv.Quote(want) + `))`)
 	}
 }

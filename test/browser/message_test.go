@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -45,7 +44,7 @@ func (p tab) messageUntil(phrase string) int {
 func TestNextMessage(t *testing.T) {
 	p := open(t, explore(t, binary(t), "election"))
 	for _, size := range sizes {
-		p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
+		p.do(chromedp.EmulateViewport(size[0], size[1]))
 		p.show("#story=one-put")
 		presses := p.messageUntil("Entry 4 of term 1 put x = blue")
 		p.screenshot(fmt.Sprint("message-write-", size[0]))
@@ -77,7 +76,7 @@ func TestNextMessage(t *testing.T) {
 func TestFaultsAreVisible(t *testing.T) {
 	p := open(t, explore(t, binary(t), "election"))
 	for _, size := range sizes {
-		p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
+		p.do(chromedp.EmulateViewport(size[0], size[1]))
 		p.show(fragmentOf("preset textbook\nnodes 5\nset Replica.HashEntries 2\ncampaign 1\nexpect leader 1\nname old leader\nput x 1\ndiskfull old\nstall 2 apply 1s\nspoil 3\ntell Now.") + "&view=events")
 		for node, label := range []string{"disk full", "apply stalled", "bad memory"} {
 			member := fmt.Sprintf("[data-key=member-%d]", node+1)
@@ -109,7 +108,7 @@ func TestSavedLesson(t *testing.T) {
 	p.click("[data-key=member-3]")
 	p.tool("Crash")
 	dir, hash := p.saveEndingIn("rule-removed\n"), p.text("#hash")
-	p.do(emulation.SetDeviceMetricsOverride(420, 800, 1, false))
+	p.do(chromedp.EmulateViewport(420, 800))
 	address := explore(t, binary(t), filepath.Join(dir, "scenario.txt"))
 	if len(address) > 80 {
 		t.Errorf("the printed address has %d bytes", len(address))
@@ -120,14 +119,14 @@ func TestSavedLesson(t *testing.T) {
 	}
 	p.click("#all-panels")
 	for _, text := range []string{"correct answer", "next step", "end of the narration"} {
-		p.do(chromedp.Evaluate("scrollTo(0, document.documentElement.scrollHeight)", nil))
+		p.do(execute("scrollTo(0, document.documentElement.scrollHeight)"))
 		p.click("#next")
 		if !p.is(inView("#words")) {
 			t.Errorf("the %s is out of view", text)
 		}
 	}
 	p.screenshot("saved-420")
-	p.do(chromedp.Evaluate(`(c => (c.value = c.max, c.dispatchEvent(new Event("input"))))(`+query("#cursor")+`)`, nil))
+	p.do(execute(`(c => (c.value = c.max, c.dispatchEvent(new Event("input"))))(` + query("#cursor") + `)`))
 	if !p.is(`parseFloat(`+query("#clock")+`.textContent) > 2`) || !strings.Contains(p.text("#tell"), "narration has stopped") {
 		t.Errorf("the run ends at %s: %s", p.text("#clock"), p.text("#story"))
 	}

@@ -15,8 +15,6 @@ import (
 	"time"
 
 	cdpbrowser "github.com/chromedp/cdproto/browser"
-	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -145,7 +143,7 @@ func (p tab) save() (dir string) { return p.saveEndingIn(" heal\n") }
 func (p tab) saveEndingIn(suffix string) (dir string) {
 	p.Helper()
 	dir = p.TempDir()
-	p.do(cdpbrowser.SetDownloadBehavior(cdpbrowser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(dir))
+	p.do(send(cdpbrowser.SetDownloadBehavior, cdpbrowser.SetDownloadBehaviorParams{Behavior: cdpbrowser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir}))
 	p.click("#save")
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 		text, err := os.ReadFile(filepath.Join(dir, "scenario.txt"))
@@ -197,11 +195,11 @@ tell Now.`))
 	}
 	const fontSize = `parseFloat(getComputedStyle(document.getElementById("tell")).fontSize)`
 	small := ask[float64](t, p.ctx, fontSize)
-	p.do(emulation.SetDeviceMetricsOverride(1920, 1080, 1, false))
+	p.do(chromedp.EmulateViewport(1920, 1080))
 	if large := ask[float64](t, p.ctx, fontSize); large < 1.35*small {
 		t.Errorf("the text grows from %v to only %v pixels", small, large)
 	}
-	p.do(emulation.SetDeviceMetricsOverride(375, 700, 2, false))
+	p.do(chromedp.EmulateViewport(375, 700, chromedp.EmulateScale(2)))
 	p.await(`document.documentElement.scrollWidth <= 375 && document.querySelector(".grid").scrollWidth <= 375`)
 }
 
@@ -217,7 +215,7 @@ func TestFilmInMidRun(t *testing.T) {
 // TestSandbox injects faults by clicks, branches, follows a link, and replays the saved scenario in a terminal.
 func TestSandbox(t *testing.T) {
 	p := open(t, explore(t, binary(t), "sandbox"))
-	p.do(chromedp.Evaluate(`document.getElementById("speed").value = "20", document.getElementById("speed").dispatchEvent(new Event("change"))`, nil))
+	p.do(execute(`document.getElementById("speed").value = "20", document.getElementById("speed").dispatchEvent(new Event("change"))`))
 	p.click("#play")
 	p.await(query(".member.leader"))
 	p.show("#sandbox=5&t=1000000")
@@ -327,10 +325,10 @@ func TestDelay(t *testing.T) {
 	const message = ".pill.append:not(.reply)"
 	p.stepUntil(message)
 	x, y := p.center(query(message))
-	p.do(chromedp.MouseEvent(input.MousePressed, x, y, chromedp.ButtonLeft),
-		chromedp.MouseEvent(input.MouseMoved, x, y+30, chromedp.ButtonLeft), chromedp.MouseEvent(input.MouseMoved, x, y+80, chromedp.ButtonLeft))
+	p.do(chromedp.MouseEvent(chromedp.MousePressed, x, y, chromedp.ButtonLeft),
+		chromedp.MouseEvent(chromedp.MouseMoved, x, y+30, chromedp.ButtonLeft), chromedp.MouseEvent(chromedp.MouseMoved, x, y+80, chromedp.ButtonLeft))
 	p.await(query(".pill.dragged") + `?.textContent === "x=2 +10 ms"`)
-	p.do(chromedp.MouseEvent(input.MouseReleased, x, y+80, chromedp.ButtonLeft))
+	p.do(chromedp.MouseEvent(chromedp.MouseReleased, x, y+80, chromedp.ButtonLeft))
 	p.await(loaded + " && " + query("#done li"))
 	if line := p.text("#done code"); !regexp.MustCompile(`^at [\d.]+ delay \d>\d 10ms$`).MatchString(line) {
 		t.Errorf("%q", line)
@@ -357,7 +355,7 @@ func TestDelay(t *testing.T) {
 func TestError(t *testing.T) {
 	p := open(t, explore(t, binary(t), "election"))
 	title := p.text("#title")
-	p.do(chromedp.Evaluate(`location.hash = "#story=<b>none"`, nil))
+	p.do(execute(`location.hash = "#story=<b>none"`))
 	p.await(query("#message.failed") + `?.textContent.includes("<b>none")`)
 	p.click("#close")
 	if p.is(query("#message")+".checkVisibility()") || p.text("#title") != title {
@@ -437,21 +435,21 @@ func TestBacklog(t *testing.T) {
 // entered, and whose hashchange event is still queued.
 func TestDelayedWriteKeepsNewAddress(t *testing.T) {
 	p := open(t, explore(t, binary(t), "election"))
-	p.do(chromedp.Evaluate(`{
+	p.do(execute(`{
 		const original = setTimeout;
 		window.setTimeout = (callback, delay) => {
 			if (delay !== 150) return original(callback, delay);
 			window.setTimeout = original;
 			return original(() => { location.hash = "#story=none"; callback(); });
 		};
-	}`, nil))
+	}`))
 	p.await(`(document.getElementById("forth").click(), ` + query("#message.failed") + `?.textContent.includes("none"))`)
 }
 
 // The page also writes the address when a run has loaded.
 func TestLoadedRunKeepsNewAddress(t *testing.T) {
 	p := open(t, explore(t, binary(t), "election"))
-	p.do(chromedp.Evaluate(`{
+	p.do(execute(`{
 		const original = Response.prototype.json;
 		Response.prototype.json = async function () {
 			Response.prototype.json = original;
@@ -460,6 +458,6 @@ func TestLoadedRunKeepsNewAddress(t *testing.T) {
 			return run;
 		};
 		location.hash = "#story=one-put";
-	}`, nil))
+	}`))
 	p.await(showing("lease"))
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -39,7 +38,7 @@ func TestLabelsLeaveTimersFree(t *testing.T) {
 			t.Fatalf("%d timers of %d members", got, nodes)
 		}
 		for _, size := range [][2]int64{{375, 700}, {1920, 1080}, {1024, 768}} {
-			p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
+			p.do(chromedp.EmulateViewport(size[0], size[1]))
 			problems := ask[string](t, p.ctx, `(() => {
 				for (const role of document.querySelectorAll(".role")) {
 					role.closest(".member").classList.add("pre-candidate");
@@ -139,7 +138,7 @@ func TestFirstScreen(t *testing.T) {
 	address := explore(t, binary(t), "election")
 	p := open(t, address)
 	for _, size := range [][2]int64{{420, 800}, {1366, 768}} {
-		p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
+		p.do(chromedp.EmulateViewport(size[0], size[1]))
 		p.visit(address)
 		if !p.is(query("#begin")+".getBoundingClientRect().bottom < innerHeight && document.documentElement.scrollWidth <= innerWidth") ||
 			p.text("#rule") != "Remove the rule “Sync a vote before sending it”" {
@@ -161,8 +160,7 @@ func (p tab) screenshot(name string) {
 	if *screenshots == "" {
 		return
 	}
-	var image []byte
-	p.do(chromedp.CaptureScreenshot(&image))
+	image := result(p.T, p.ctx, chromedp.CaptureScreenshot())
 	if err := os.WriteFile(filepath.Join(*screenshots, name+".png"), image, 0o644); err != nil {
 		p.Fatal(err)
 	}
@@ -174,7 +172,7 @@ func TestHeartbeatsStayVisible(t *testing.T) {
 	p := open(t, explore(t, binary(t), "election"))
 	p.show("#sandbox=5")
 	for _, size := range [][2]int64{{420, 800}, {1366, 768}} {
-		p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
+		p.do(chromedp.EmulateViewport(size[0], size[1]))
 		gap := ask[float64](t, p.ctx, `(() => {
 			const cursor = document.getElementById("cursor"), move = (to) => (cursor.value = to, cursor.dispatchEvent(new Event("input")));
 			const boxes = (selector) => [...document.querySelectorAll(selector)].map((e) => e.getBoundingClientRect());
@@ -244,8 +242,7 @@ func TestScreenshots(t *testing.T) {
 					p.press(kb.PageDown)
 					p.click("#answers :not(.right)") // shows the explanation of a wrong answer
 				}
-				var image []byte
-				p.do(chromedp.CaptureScreenshot(&image))
+				image := result(p.T, p.ctx, chromedp.CaptureScreenshot())
 				name := fmt.Sprintf("%02d-%s-%s-%02d.png", i+1, lesson, variant, step)
 				save(name, image)
 				fmt.Fprintf(&narration, "%s\n%s\n\n", name, ask[string](t, p.ctx, query("#words")+`.innerText.replace(/\n+/g, "\n")`))

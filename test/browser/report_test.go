@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 )
 
@@ -24,7 +23,7 @@ func TestSweepReport(t *testing.T) {
 		Math.min(...[...area.querySelectorAll("text")].map(e => e.getBoundingClientRect().top)) - area.previousElementSibling.getBoundingClientRect().bottom)`
 	ctx := page(t)
 	for _, width := range []int64{420, 1200} {
-		do(t, ctx, emulation.SetDeviceMetricsOverride(width, 900, 1, false), chromedp.Navigate("file://"+filepath.Join(dir, "first.html")))
+		do(t, ctx, chromedp.EmulateViewport(width, 900), chromedp.Navigate("file://"+filepath.Join(dir, "first.html")))
 		got := ask[[]float64](t, ctx, gaps)
 		if len(got) == 0 || got[0] < 0 {
 			t.Errorf("at %d px, the labels begin %v px below the axis title", width, got)

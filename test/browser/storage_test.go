@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
 
@@ -70,7 +70,7 @@ func TestSectors(t *testing.T) {
 	p.shows(".st-card.st-corrupt :is(.st-holds, .st-crc b)", "y=2|✗")
 	p.await(`document.querySelectorAll(".st-hex .st-differs").length === 1`)
 
-	p.do(emulation.SetDeviceMetricsOverride(390, 844, 1, true))
+	p.do(chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile))
 	for _, view := range []string{"wal", "snapshot", "history", "mvcc"} {
 		p.click(`[data-key="tab-` + view + `"]`)
 		p.await(query(".st-"+view) + ` && document.documentElement.scrollWidth <= 390`)

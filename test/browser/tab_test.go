@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -27,8 +26,7 @@ const loaded = `!document.body.classList.contains("busy") && !!document.querySel
 func open(t *testing.T, address string) tab {
 	t.Helper()
 	p := tab{t, page(t)}
-	p.do(emulation.SetDeviceMetricsOverride(1024, 768, 1, false),
-		emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-reduced-motion", Value: "reduce"}}))
+	p.do(chromedp.EmulateViewport(1024, 768), emulateMedia("prefers-reduced-motion", "reduce"))
 	p.visit(address)
 	return p
 }
@@ -43,11 +41,11 @@ func (p tab) visit(address string) {
 // show changes the run without loading the page again.
 func (p tab) show(fragment string) {
 	p.Helper()
-	p.do(chromedp.Evaluate(`document.getElementById("hash").textContent = ""; history.replaceState(null, "", `+strconv.Quote(fragment)+`); dispatchEvent(new Event("hashchange"))`, nil))
+	p.do(execute(`document.getElementById("hash").textContent = ""; history.replaceState(null, "", ` + strconv.Quote(fragment) + `); dispatchEvent(new Event("hashchange"))`))
 	p.await(loaded + ` && document.getElementById("hash").textContent`)
 }
 
-func (p tab) do(actions ...chromedp.Action) {
+func (p tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	p.Helper()
 	do(p.T, p.ctx, actions...)
 }
