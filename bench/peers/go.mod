@@ -1,3 +1,4 @@
+// etcd's programs, as etcd releases them: each library keeps the version that etcd requires.
 module github.com/holdfast-db/holdfast/bench/peers
 
 go 1.27.0
@@ -60,7 +61,7 @@ require (
 	go.etcd.io/etcd/etcdutl/v3 v3.7.5 // indirect
 	go.etcd.io/etcd/pkg/v3 v3.7.5 // indirect
 	go.etcd.io/etcd/server/v3 v3.7.5 // indirect
-	go.etcd.io/etcd/v3 v3.7.3 // indirect
+	go.etcd.io/etcd/v3 v3.7.5 // indirect
 	go.etcd.io/raft/v3 v3.7.0 // indirect
 	go.opentelemetry.io/auto/sdk v1.2.1 // indirect
 	go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc v0.68.0 // indirect

@@ -72,7 +72,7 @@ func (s *suite) build() error {
 // rootModule has etcd's sample configuration file, with which the suite of the process starts a
 // server. The Go module proxy doesn't offer each release of this module, so it has a version of its
 // own.
-const rootModule = "go.etcd.io/etcd/v3@v3.7.3"
+const rootModule = "go.etcd.io/etcd/v3@v3.7.5"
 
 // copySample copies that file to where the suite expects it.
 func (s *suite) copySample() error {

@@ -1,3 +1,4 @@
+// etcd's test suite and programs. Each library keeps the version that etcd requires.
 module github.com/holdfast-db/holdfast/test/conformance
 
 go 1.27.0

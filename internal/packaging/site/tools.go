@@ -14,7 +14,7 @@ var requirements []byte
 
 // scripts are the npm packages that the theme would otherwise load from the Internet, each time that a page opens.
 var scripts = []struct{ name, version, file string }{
-	{"mermaid", "12.4.1", "dist/mermaid.min.js"},
+	{"mermaid", "12.4.1", "dist/mermaid.min.js"}, // Mermaid 13 ignores the theme's colors, so its arrows vanish on the dark page
 	{"iframe-worker", "1.0.4", "shim/index.js"},
 }
 

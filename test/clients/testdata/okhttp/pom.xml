@@ -14,7 +14,7 @@
       <artifactId>grpc-okhttp</artifactId>
       <version>1.70.0</version>
     </dependency>
-    <!-- The messages and stubs of etcd's API. -->
+    <!-- The messages and stubs of etcd's API, in the release that was built for gRPC 1.70. -->
     <dependency>
       <groupId>io.etcd</groupId>
       <artifactId>jetcd-grpc</artifactId>
