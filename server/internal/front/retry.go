@@ -16,7 +16,7 @@ import (
 )
 
 // This file gives the transient errors of reads, logins and streams a form that clients retry. Writes keep etcd's
-// errors. The rules follow from client/v3 3.7 (retry.go, watch.go, lease.go) and jetcd 0.8.7 (Errors, WatchImpl):
+// errors. The rules follow from client/v3 3.7 (retry.go, watch.go, lease.go) and jetcd 0.8.8 (Errors, WatchImpl):
 //
 //   - Both clients retry reads and watches after the code Unavailable, but not after ResourceExhausted.
 //   - Both clients close a watch after the exact text "etcdserver: no leader".

@@ -3,11 +3,21 @@
   <groupId>dev.holdfast</groupId>
   <artifactId>sick</artifactId>
   <version>1</version>
+  <!-- A later patch release of jetcd's Vert.x. -->
+  <dependencyManagement>
+    <dependencies>
+      <dependency>
+        <groupId>io.vertx</groupId>
+        <artifactId>vertx-grpc</artifactId>
+        <version>4.5.35</version>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
   <dependencies>
     <dependency>
       <groupId>io.etcd</groupId>
       <artifactId>jetcd-core</artifactId>
-      <version>0.8.7</version>
+      <version>0.8.8</version>
     </dependency>
   </dependencies>
 </project>
