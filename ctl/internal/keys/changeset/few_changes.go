@@ -15,9 +15,11 @@ import (
 const (
 	// A selection with fewer than manyKeys keys is as fast to scan as its changes are to list.
 	manyKeys = 1000
-	// The listed changes are held in memory.
-	listedChangesMax = 50_000
-	listedBytesMax   = 16 << 20
+	// A list that turns out too long is wasted, so the number of keys limits the list to a fraction of a scan's cost.
+	keysPerChange = 4
+	bytesPerKey   = 128
+	// countedKeysMax bounds the list's memory.
+	countedKeysMax = 200_000
 )
 
 // netChanges has the two versions of each key that was written between two revisions. The values may be equal.
@@ -37,8 +39,9 @@ func (s Store) fewChanges(ctx context.Context, keys Selection, from, to int64) (
 	if err != nil || count < manyKeys {
 		return nil, onlyTimeout(ctx, err)
 	}
+	count = min(count, countedKeysMax)
 	h, err := s.Changes(ctx, Query{
-		Ranges: keys.Bounds(), After: from, UpTo: to, Previous: true, Limit: min(count/4, listedChangesMax), BytesMax: listedBytesMax,
+		Ranges: keys.Bounds(), After: from, UpTo: to, Previous: true, Limit: count / keysPerChange, BytesMax: count * bytesPerKey,
 	})
 	if err != nil || h.More || h.Compacted > from {
 		return nil, onlyTimeout(ctx, err)

@@ -96,7 +96,7 @@ func TestFewChangesAgreeWithAScan(t *testing.T) {
 }
 
 func TestScanIfChangesAreNotFew(t *testing.T) {
-	for name, c := range map[string]struct{ keys, valueBytes int }{"many": {manyKeys / 3, 1}, "large": {listedBytesMax>>20 + 3, 1 << 20}} {
+	for name, c := range map[string]struct{ keys, valueBytes int }{"many": {manyKeys / 3, 1}, "large": {3, 1 << 20}} {
 		t.Run(name, func(t *testing.T) {
 			f, from := startWithManyKeys(t)
 			for _, e := range numbered("a/", c.keys) {
