@@ -54,6 +54,7 @@ func (c *consoleTest) invalidName() {
 	c.awaitPolls()
 	c.shows("#fresh", "Live")
 	c.open("key", consoleKey)
+	c.holds("#editor", "e")
 }
 
 // saveWithoutResponse confirms the edit, and loses the response. The page can't read the key until the test calls reconnect.
