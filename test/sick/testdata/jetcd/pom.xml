@@ -3,9 +3,17 @@
   <groupId>dev.holdfast</groupId>
   <artifactId>sick</artifactId>
   <version>1</version>
-  <!-- A later patch release of jetcd's Vert.x. -->
   <dependencyManagement>
     <dependencies>
+      <!-- jetcd's gRPC needs Netty 4.2, and its Vert.x names Netty 4.1. Maven would mix both, and every call would fail. -->
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>4.2.22.Final</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <!-- A later patch release of jetcd's Vert.x. -->
       <dependency>
         <groupId>io.vertx</groupId>
         <artifactId>vertx-grpc</artifactId>
