@@ -290,6 +290,7 @@ func (dm *nodeDamage) rot(s spot, manner string) error {
 
 // markDamaged records that the disk has lost durable data. The checks then allow the member to stop permanently.
 func (dm *nodeDamage) markDamaged() {
+	dm.unseen = dm.unseen || !dm.present && dm.n.waiting()
 	dm.present, dm.ever, dm.rotten = true, true, nil
 	dm.n.w.count.add("disks damaged")
 }

@@ -104,3 +104,26 @@ func TestDamageBudget(t *testing.T) {
 		t.Error("damage in the middle of a change")
 	}
 }
+
+// A sole voter reads its disk, and then waits for its peers. That wait repairs no damage that begins meanwhile.
+func TestDamageDuringStartRemains(t *testing.T) {
+	w := worldWithHistory(t, 1)
+	n := w.node(1)
+	for _, a := range []Action{
+		{Verb: "demote", Who: byID(2)}, {Verb: "demote", Who: byID(3)}, {Verb: "isolate", Who: byID(1), For: 5 * second},
+	} {
+		if !w.perform(a) {
+			t.Fatalf("%v was not performed", a)
+		}
+		w.runUntil(w.now+2*second, nil)
+	}
+	w.perform(Action{Verb: "kill", Who: byID(1), For: millisecond})
+	w.runUntil(w.now+300*millisecond, nil)
+	if !n.waiting() || !w.perform(Action{Verb: "lose", Word: "segment", Who: byID(1)}) {
+		t.Fatalf("no segment was lost during the start: %s", w.clusterStatus())
+	}
+	w.runUntil(w.now+2*second, func() bool { return n.up })
+	if !n.up || !n.damage.present {
+		t.Errorf("the member is up: %t, and counts as damaged: %t; want both", n.up, n.damage.present)
+	}
+}

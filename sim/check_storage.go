@@ -40,7 +40,7 @@ func (ck *nodeChecker) checkStarted(s *recovery.Started) {
 	if repaired {
 		n.w.count.add("damaged logs mended")
 	}
-	if repaired || n.damage.scattered { // the damaged entries were repaired, or were not needed
+	if repaired && !n.damage.unseen || n.damage.scattered { // the damaged entries were repaired, or were not needed
 		n.damage.markRepaired()
 	}
 	if n.damage.oldDisk != nil && n.damage.oldDisk.nonce == 0 {

@@ -15,6 +15,7 @@ type nodeDamage struct {
 	present    bool    // the disk has lost or corrupted data
 	ever       bool    // the disk was damaged at some time; harmless damage may remain
 	scattered  bool    // every damaged entry is intact on the other members' disks
+	unseen     bool    // the damage began during the current start, which may already have read the disk
 	stampLost  bool    // the scattered damage may include a term's first entry
 	rotten     *rotten // set if the disk's only damage is for the scrubber to find
 	repairedAt int64   // when a scrub last left the disk intact, µs
