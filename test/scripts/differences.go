@@ -48,6 +48,9 @@ var differences = []difference{{
 	`/sigquit/holdfast register `, `^exit 2$|^store gained .*`, `^exit 0$`,
 	"Without a command, the release crashed at SIGQUIT, and its key stayed listed until the lease expired.",
 }, {
+	`holdfast sim stories `, `^$`, `^out preset textbook$`,
+	"Scenarios use the server's settings by default, so a scenario with the earlier settings names them.",
+}, {
 	`holdfast config show`, `^$`, `^out bootstrap-expect: .*`,
 	"The setting is new, and has its own line.",
 }, {

@@ -65,12 +65,8 @@ so that the clients restart their watches and reload their caches.`,
 			return f.explainDirectory(cmd, file, false, importError(err))
 		}
 		f.warnFewerMembers(cmd, got)
-		content := contentText(got)
-		if f.options.SkipRevisions {
-			content += "; the first leader raises the revision, and compacts there"
-		}
 		return p.Print(installedOf(offline.Restored{Imported: got, DataDir: dir}, reportImport(cmd, cfg, got)),
-			"member %x of cluster %x: %s\n", got.Member, got.Cluster, content)
+			"member %x of cluster %x: %s\n", got.Member, got.Cluster, contentText(got))
 	})
 	return cmd
 }

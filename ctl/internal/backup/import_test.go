@@ -39,29 +39,25 @@ func TestImportTakesConfigurationFile(t *testing.T) {
 	}
 }
 
-// A migration must learn of a refused start before the switch, and a restore must not promise the file's revision.
+// A migration must learn of a refused start before the switch.
 func TestImportPredictsTheStart(t *testing.T) {
 	snapshot := filepath.Join(t.TempDir(), "b.db")
 	if out, err := holdfast(t, "export", snapshot, "--endpoints", servertest.Start(t, 1).Addr(0)); err != nil {
 		t.Fatalf("%s: %v", out, err)
 	}
-	const urls, refusal, raise = " --listen-client-urls http://10.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379", "would not start", "the first leader raises"
-	for command, want := range map[string]string{
-		"import --dry-run --client-cert-auth" + urls: refusal,
-		"import --client-cert-auth" + urls:           refusal,
-		"import --client-cert-auth":                  "",
-		"import" + urls:                              "",
-		"snapshot restore":                           raise,
+	const urls = " --listen-client-urls http://10.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379"
+	for command, warns := range map[string]bool{
+		"import --dry-run --client-cert-auth" + urls: true,
+		"import --client-cert-auth" + urls:           true,
+		"import --client-cert-auth":                  false,
+		"import" + urls:                              false,
 	} {
 		root, out := program.Root(), &strings.Builder{}
 		root.SetOut(out)
 		root.SetErr(out)
 		root.SetArgs(append(strings.Fields(command), "--data-dir", t.TempDir(), snapshot))
-		err := root.Execute()
-		for _, text := range []string{refusal, raise} {
-			if err != nil || strings.Contains(out.String(), text) != (text == want) {
-				t.Errorf("%s: error %v, want only the remark %q in:\n%s", command, err, want, out)
-			}
+		if err := root.Execute(); err != nil || strings.Contains(out.String(), "would not start") != warns {
+			t.Errorf("%s: error %v, want a warning: %t\n%s", command, err, warns, out)
 		}
 	}
 }
