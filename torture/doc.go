@@ -3,7 +3,7 @@
 //
 // # A round
 //
-// By default, 64 writers run puts, gets, deletes, compare-and-swaps and transactions on 1,000 keys. Every written value
+// By default, 64 writers run puts, gets, deletes, compare-and-swaps and transactions on 1,024 keys. Every written value
 // is unique. Watchers follow all keys or a range, disconnect at random, and resume on another member. A compactor
 // discards old history. Three fault injectors run concurrently:
 //
