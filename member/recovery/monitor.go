@@ -155,9 +155,9 @@ func (s *Self) soleVoter() bool {
 // member. If so, Confirmed returns the error with which this member must exit. r is the member list that the driver
 // has fetched from url, one of the URLs in Actions.Ask; a quorum of the peer's cluster has confirmed that list.
 //
-// For a member without a configuration, the list decides whether the member must rejoin (unconfigured.go).
+// For a member that awaits a configuration, the list decides whether the member must rejoin (unconfigured.go).
 func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
-	if unconfigured(&self.Raft) {
+	if awaitsConfiguration(&self.Raft) {
 		return m.checkRecordedDisk(&self.Raft, &r)
 	}
 	i := slices.IndexFunc(m.foreignPeers, func(c contact) bool { return slices.Contains(c.urls(), url) })

@@ -14,18 +14,24 @@ import (
 // then never receives a configuration, so checkRefusals has no majority to count. A single peer's word doesn't suffice,
 // because a lagging peer also refuses the disk that the cluster has just readmitted. The member therefore asks for a roster
 // that a quorum has confirmed.
+//
+// A wiped founder needs that roster too. Its configuration is only its list of founders, and the other founders may have
+// been replaced since. The member then dials no peer that could refuse it.
 
 func unconfigured(st *raft.Status) bool { return len(st.Config.Config.Members) == 0 }
+
+// awaitsConfiguration reports whether a member has received no configuration from a leader.
+func awaitsConfiguration(st *raft.Status) bool { return unconfigured(st) || unfounded(st) }
 
 // listsOtherDisk reports whether h records another disk for the member whose status is st. h may be nil.
 func (h *History) listsOtherDisk(st *raft.Status) bool {
 	return h != nil && slices.ContainsFunc(h.Bound, func(d Disk) bool { return d.Member == st.ID && d.Incarnation != st.Incarnation })
 }
 
-// askAboutDisk adds to a.Ask the URLs of each peer that expects another disk, if this member has neither a configuration nor
-// a leader. After a restart, such a member dials nobody and gets no refusal, so the evidence is the peer's own handshake.
+// askAboutDisk adds to a.Ask the URLs of each peer that expects another disk, if this member awaits a configuration and
+// has no leader. Such a member may not dial that peer, and then gets no refusal, so the evidence is the peer's own handshake.
 func (m *Monitor) askAboutDisk(st *raft.Status, a *Actions) {
-	if !unconfigured(st) || st.Leader != 0 {
+	if !awaitsConfiguration(st) || st.Leader != 0 {
 		return
 	}
 	for _, c := range m.accepted {
@@ -35,8 +41,8 @@ func (m *Monitor) askAboutDisk(st *raft.Status, a *Actions) {
 	}
 }
 
-// checkRecordedDisk makes a member without a configuration rejoin if the confirmed roster r records another disk for the
-// member. With --rejoin=never, checkRecordedDisk returns the error with which the member must exit.
+// checkRecordedDisk makes a member that awaits a configuration rejoin if the confirmed roster r records another disk for
+// the member. With --rejoin=never, checkRecordedDisk returns the error with which the member must exit.
 func (m *Monitor) checkRecordedDisk(st *raft.Status, r *Roster) error {
 	if r.Cluster != m.cfg.Cluster || !r.History.listsOtherDisk(st) {
 		return nil
