@@ -17,6 +17,8 @@ type contact struct {
 	hello    transport.Hello
 	history  *History
 	relation Relation
+	// admitted is true if the peer port was closed when the Hello arrived, so that the peer is a trusted process.
+	admitted bool
 	// seen is when the Hello arrived.
 	// due is when Tick next calls handleForeignPeer for this peer. It is used only in Monitor.foreignPeers.
 	seen, due time.Duration
@@ -115,7 +117,7 @@ func tooOld(id raft.NodeID) string {
 // includes the peer's commit position only if that position is meaningful in this member's log.
 func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
 	own := HistoryOf(&self.Raft)
-	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
+	c := contact{hello: peer, history: history, relation: Relate(own, history), admitted: self.Closed, seen: self.Now}
 	report := raft.PeerReport{ID: peer.From}
 	if c.relation != Same {
 		m.foreignPeers = remember(m.foreignPeers, c)

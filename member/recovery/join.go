@@ -83,6 +83,7 @@ func (s *starter) tryJoin() error {
 		return fmt.Errorf("%w\n%s", err, c.Text)
 	default:
 		return fmt.Errorf("%w\nif this member had data, mount its volume, on which the WAL is in %s; if all members have lost their data, restore a backup; "+
+			"if the listed members were replaced, list the current members in --initial-cluster; "+
 			"if no cluster is running yet, start all members with --initial-cluster-state=new, or give them the first data of holdfast init", err, s.cfg.LogDir)
 	}
 }

@@ -30,7 +30,7 @@ func (m *Monitor) askSilent(self *Self, a *Actions) {
 		return
 	}
 	m.silentDue = self.Now + silentPause
-	m.askAboutDisk(&self.Raft, a)
+	m.askAboutDisk(self, a)
 	for _, peer := range self.Raft.Config.Config.Members {
 		neverConnected := self.Raft.Leader == 0 && !slices.ContainsFunc(m.accepted, from(peer.ID))
 		inactive := slices.ContainsFunc(self.Raft.Progress, func(p raft.Progress) bool { return p.ID == peer.ID && !p.RecentActive })

@@ -30,12 +30,14 @@ func (h *History) listsOtherDisk(st *raft.Status) bool {
 
 // askAboutDisk adds to a.Ask the URLs of each peer that expects another disk, if this member awaits a configuration and
 // has no leader. Such a member may not dial that peer, and then gets no refusal, so the evidence is the peer's own handshake.
-func (m *Monitor) askAboutDisk(st *raft.Status, a *Actions) {
+// Once the port has closed, earlier handshakes don't count. A trusted peer that refuses this member soon dials again.
+func (m *Monitor) askAboutDisk(self *Self, a *Actions) {
+	st := &self.Raft
 	if !awaitsConfiguration(st) || st.Leader != 0 {
 		return
 	}
 	for _, c := range m.accepted {
-		if c.history.listsOtherDisk(st) {
+		if c.history.listsOtherDisk(st) && (c.admitted || !self.Closed) {
 			a.Ask = append(a.Ask, c.urls()...)
 		}
 	}

@@ -50,3 +50,23 @@ func TestQuorumDecidesOnDiskOfUnconfiguredMember(t *testing.T) {
 		}
 	}
 }
+
+// A process that the open port has accepted may be one that the closed port refuses. Its handshake then leads to no request.
+func TestClosedPortIgnoresEarlierHandshakes(t *testing.T) {
+	m := Monitor{cfg: replica.Config{TickMicros: 1000}}
+	self := Self{Raft: raft.Status{ID: 1, Incarnation: 5}, Removed: func(raft.NodeID) bool { return false }}
+	history := History{Disk: Disk{2, 9}, Bound: []Disk{{1, 6}, {2, 9}}}
+	hello := transport.Hello{ReadsConfirmations: true, ElectionMicros: 1e6, From: 2, Incarnation: 9, URLs: "http://n2", History: history.Encode()}
+	m.CheckPeer(self, hello)
+	m.Tick(self)
+	self.Closed = true
+	self.Now += silentPause
+	if ask := m.Tick(self).Ask; len(ask) > 0 {
+		t.Errorf("after the port has closed, the member asks %v", ask)
+	}
+	m.CheckPeer(self, hello)
+	self.Now += silentPause
+	if ask := m.Tick(self).Ask; !slices.Equal(ask, []string{"http://n2"}) {
+		t.Errorf("after a handshake at the closed port, the member asks %v", ask)
+	}
+}
