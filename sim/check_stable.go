@@ -55,13 +55,12 @@ func (w *World) watchStable(what string, span micros) {
 	if n := w.elected.opened - before; n > stableChangesMax {
 		w.fail(Stuck, "V2 stable under permanent faults", 0, "%d terms began within %s under %s; %s", n, span, what, w.clusterStatus())
 	}
-	if w.wroteSince(began) {
-		return
+	wrote := w.wroteSince(began)
+	if leader := w.leader(); !wrote && leader != nil && !w.answeredWriteSince(leader, began) {
+		// The clients may have sent all their writes to members that are cut off.
+		wrote = w.runUntil(w.now+int64(span), w.everyTenMillis(w.probe()))
 	}
-	if !w.answeredSince(began) { // every client has been waiting at a member that is cut off
-		w.runUntil(w.now+w.plan.Load.Timeout+int64(span), nil)
-	}
-	if !w.wroteSince(began) {
+	if !wrote {
 		w.fail(Stuck, "V2 stable under permanent faults", 0, "no write was acknowledged within %s under %s; %s", micros(w.now-began), what, w.clusterStatus())
 	}
 }
@@ -71,9 +70,11 @@ func (w *World) wroteSince(began int64) bool {
 	return slices.ContainsFunc(w.load.ops, func(o *op) bool { return o.call >= began && o.write() && o.answer == AnswerOK })
 }
 
-// answeredSince reports whether any operation that began at or after the given time has ended, even with an error.
-func (w *World) answeredSince(began int64) bool {
-	return slices.ContainsFunc(w.load.ops, func(o *op) bool { return o.call >= began && o.answer != AnswerPending })
+// answeredWriteSince reports whether a write that was sent to n at or after the given time has ended, even with an error.
+func (w *World) answeredWriteSince(n *Node, began int64) bool {
+	return slices.ContainsFunc(w.load.ops, func(o *op) bool {
+		return o.node == n && o.call >= began && o.write() && o.answer != AnswerPending
+	})
 }
 
 // electable reports whether some running voter is connected in both directions to a quorum whose logs

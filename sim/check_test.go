@@ -137,6 +137,9 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		"no leader takes writes under a cut that stays": {"V2", func(w *World) {
 			w.load.quiet()
 			w.runUntil(w.now+5*second, nil)
+			for _, n := range w.nodes {
+				w.perform(Action{Verb: "stall", Who: byID(n.id), Word: "apply", Micros: 5 * second})
+			}
 			w.watchStable("nothing", micros(second))
 		}},
 		"a request that waits for ever": {"V5", func(w *World) {

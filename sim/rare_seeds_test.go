@@ -28,6 +28,8 @@ func TestRareSeeds(t *testing.T) {
 		{"committed entries are applied only after a long write", 718492153},
 		{"an operator promotes a rejoining member before it knows its new disk", 945702636},
 		{"a member that may not rejoin loses a stamp, and its peers compact", 439650325},
+		{"a wiped founder votes for itself, and another founder is replaced", 256321100},
+		{"no client chooses a deaf sole voter", 717100816},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -271,9 +271,7 @@ func (w *World) probe() (done func() bool) {
 func (w *World) oneShotClient(n *Node) *client {
 	w.oneShotClients++
 	c := &client{w: w, id: oneShotIDs + w.oneShotClients, node: n.id, known: map[string]mvcc.KeyValue{}, stop: true}
-	if !w.plan.Drawn {
-		c.user = auth.Root // a scenario's requests have all permissions, unless "by" names a user
-	}
+	c.user = auth.Root // the request has all permissions, unless a scenario's "by" names a user
 	return c
 }
 
