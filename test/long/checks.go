@@ -87,7 +87,8 @@ var checks = []check{
 	{name: "sim-sites", subject: engine, seeds: 5000, command: "make build && bin/holdfast sim --seeds $SEEDS --faults sites"},
 	{
 		name: "sim-operators", subject: engine, seeds: 5000,
-		command: figure + "operators; bin/holdfast sim operators --seeds $SEEDS; bin/holdfast sim operators --reverts --seeds $SEEDS",
+		// The new seeds run first, because they are the likeliest to fail.
+		command: "make build && bin/holdfast sim operators --seeds $SEEDS && bin/holdfast sim operators --reverts --seeds $SEEDS && " + figure + "operators",
 	},
 	{
 		name: "sim-networks", subject: peers, seeds: 5000,
