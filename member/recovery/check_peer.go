@@ -82,12 +82,21 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 		refusal = &transport.Refusal{Code: transport.RefusedUnknownPeer, Reason: fmt.Sprintf("member %v has no peers, and doesn't list member %v", self.Raft.ID, peer.From)}
 	}
 	if refusal == nil {
-		m.accepted = remember(m.accepted, c)
+		m.accept(c)
 		report.Priority = peer.Priority
 		report.Format = c.format()
 		report.ElectionTicks = int(min(peer.ElectionMicros/uint64(m.cfg.TickMicros), math.MaxInt32))
 	}
 	return refusal, replica.PeerReportEvent{Report: report}
+}
+
+// accept records a peer's accepted handshake. A member that has no configuration yet can accept two disks of one peer. The
+// connection with the first disk may stay open, so recheckAccepted needs that handshake too.
+func (m *Monitor) accept(c contact) {
+	if i := slices.IndexFunc(m.accepted, from(c.hello.From)); i >= 0 && m.accepted[i].hello.Incarnation != c.hello.Incarnation {
+		m.displaced = remember(m.displaced, m.accepted[i])
+	}
+	m.accepted = remember(m.accepted, c)
 }
 
 // CheckStranger returns the reason why CheckPeer would refuse a peer, or nil. It has no effect, so the peer needn't be trusted.
@@ -185,19 +194,21 @@ func refusalCode(r Relation) transport.RefusalCode {
 	return transport.RefusedLineage
 }
 
-// recheckAccepted removes from m.accepted, and returns, the peers that this member would now refuse. The check uses
+// recheckAccepted returns the peers that this member would now refuse, and forgets their handshakes. The check uses
 // each peer's last handshake, which may be outdated. So instead of refusing these peers outright, the driver
 // reconnects to them, and the new handshake decides.
 func (m *Monitor) recheckAccepted(self *Self) (refused []raft.NodeID) {
 	own := HistoryOf(&self.Raft)
-	m.accepted = slices.DeleteFunc(m.accepted, func(c contact) bool {
+	nowRefused := func(c contact) bool {
 		c.relation = Relate(own, c.history)
 		if refuse(&self.Raft, &c) == nil {
 			return false
 		}
 		refused = append(refused, c.hello.From)
 		return true
-	})
+	}
+	m.accepted = slices.DeleteFunc(m.accepted, nowRefused)
+	m.displaced = slices.DeleteFunc(m.displaced, nowRefused)
 	return refused
 }
 

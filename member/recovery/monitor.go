@@ -24,6 +24,7 @@ type Monitor struct {
 	forceIgnored bool
 
 	accepted     []contact // the last accepted handshake of each peer
+	displaced    []contact // accepted handshakes that a handshake from another disk of the same peer has followed
 	foreignPeers []contact // recently refused peers whose history is Foreign or in Conflict
 	refusals     refusals
 

@@ -147,6 +147,8 @@ var named = []struct{ name, text string }{
 	{"snapshot-rebuilt", "fresh seed=31000126 tiny wal-dir: restart 2; wipe 1 +790ms; wipe 3; revert-wal all; copy 3 +313ms; revert-wal 3; revert-snapshots all"},
 	// Member 3 has heard of later commits from the partly reverted member 2, and elects no leader that lacks them.
 	{"witness-partly-reverted", "fresh seed=31000257: revert-wal 2; unplug 1; revert-superblock 2; wipe 1; revert 3; overwrite 1; start 1; revert 1,2; refuses all; stop all; recover 3; set-aside 1,2; start all; serves all"},
+	// While the rejoined member 2 has no configuration, it accepts both the old and the current disk of member 1.
+	{"two-disks-accepted", "fresh members=5 seed=956961538: revert 1; swap 1,5; revert 1,2; serves 1,2,3,4"},
 	// A majority refuses the replaced disk of member 3, and member 5 refuses as a member of another cluster.
 	{"replaced-beside-other-cluster", "fresh members=5 seed=172731690: revert 3; restore 5 +3ms; revert 3 +20s; serves 1,2,3,4"},
 	// Only member 3 hears of later commits, from member 2's newer disk on machine 4. It must not follow the leader of the older disks.
